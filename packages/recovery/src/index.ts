@@ -4,6 +4,7 @@ export type { BackupListing } from './databases/backup/instance-backup.js';
 export { type ProblemKind, problemKindOf } from './databases/backup/problem-kinds.js';
 export { BACKUP_JOBS, type BackupMemory, type InstanceBackupReport } from './databases/backup/report.js';
 export type { DatabaseRestore } from './databases/backup/restore.js';
+export { NO_LOSS } from './databases/replication/claims.js';
 export type {
   Failover,
   HeardReport,
@@ -13,7 +14,6 @@ export type {
   RoleView,
   SwitchoverOrder,
 } from './databases/replication/contract.js';
-export { NO_LOSS } from './databases/replication/eligibility.js';
 export { RoleExecutor, type RolePorts } from './databases/replication/executor.js';
 export { ANCESTORS_MAX, endsOf, isWithin, reaches } from './databases/replication/extent.js';
 export {

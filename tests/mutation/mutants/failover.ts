@@ -40,7 +40,7 @@ const WITHOUT_SECOND_GUARD = {
 };
 
 /** A restarted copy also leaves its turn to one that is ahead, which would hide a wrong verdict or ranking. */
-const WITHOUT_YIELDING = edit('eligibility.ts', 'if (isUnproven && fuller', 'if (false && fuller');
+const WITHOUT_YIELDING = edit('eligibility.ts', 'return isUnproven ?', 'return false ?');
 
 const ofHold = (name: string, why: string, { file, ...change }: Mutant['edits'][number]): Mutant => ({
   name,
@@ -107,8 +107,8 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'A replica that is not the synchronous one is promoted.',
     MODES,
     edit(
-      'eligibility.ts',
-      'synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation)',
+      'ballot.ts',
+      'record.synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation)',
       "record.mode !== 'async'",
     ),
   ),
@@ -117,7 +117,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'a synchronous replica whose data were replaced is not promoted',
     'A replica is known by its name alone.',
     MODES,
-    edit('eligibility.ts', 'copy.name === name && copy.incarnation === observation.incarnation', 'copy.name === name'),
+    edit('ballot.ts', 'copy.name === name && copy.incarnation === observation.incarnation', 'copy.name === name'),
   ),
   mutant(
     'recorded-before-caught-up',
@@ -142,7 +142,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'replicas beyond maxLag need an approval that states the loss',
     'An asynchronous replica is promoted however far it is behind.',
     MODES,
-    edit('eligibility.ts', 'return lag <= maxLagBytes', 'return lag >= 0'),
+    edit('claims.ts', 'lagToReport <= maxLagBytes', 'lagToReport >= 0'),
   ),
   mutant(
     'old-position-trusted',
@@ -156,7 +156,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'a switchover to a replica that does not catch up loses nothing',
     'A switchover may lose as much as a failover.',
     MODES,
-    edit('eligibility.ts', "  if (election?.cause === 'switchover')", '  if (election === undefined)'),
+    edit('claims.ts', " && record.election?.cause !== 'switchover'", ''),
   ),
   mutant(
     'empty-primary-returns',
@@ -221,8 +221,8 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'a replica that was away during a restore is never promoted',
     'A copy from before a restore counts as one of the database, because its system identifier is the same.',
     MODES,
-    edit('eligibility.ts', 'observation.dataset === dataset', "observation.dataset?.split('+')[0] === dataset.split('+')[0]"),
-    edit('eligibility.ts', 'if (isSuperseded(record, observation))', 'if (isSuperseded(undefined, observation))'),
+    edit('copy-kinds.ts', 'observation.dataset !== dataset', "observation.dataset?.split('+')[0] !== dataset.split('+')[0]"),
+    edit('copy-kinds.ts', 'if (isSuperseded(record, observation))', 'if (isSuperseded(undefined, observation))'),
   ),
   mutant(
     'own-generation-trusted',
@@ -243,7 +243,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'a primary that has lost one write waits for the replicas that load, and gives way',
     'The last primary is promoted without a look at the positions of its replicas.',
     MODES,
-    edit('eligibility.ts', 'lacksAcknowledged(ballot, extent) || isOutrun', 'lacksAcknowledged(ballot, extent) && isOutrun'),
+    edit('claims.ts', 'lacksAcknowledged || isOutrun', 'lacksAcknowledged && isOutrun'),
     edit('ranking.ts', 'byPosition, byFork, byPreference]', 'byFork, byPreference]'),
     WITHOUT_YIELDING,
   ),
@@ -260,9 +260,9 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'A copy is overwritten whatever it has beyond the primary.',
     REDIS,
     edit(
-      'overwrite.ts',
-      'return isWaivedBy(promotions) && hasAcknowledged(overwrite, theirs)',
-      'return isWaivedBy(promotions) || fork !== undefined',
+      'tail.ts',
+      '!isWaivedBy(promotions) || !hasAcknowledged(known, theirs)',
+      '!isWaivedBy(promotions) && fork === undefined',
     ),
   ),
   mutant(
@@ -270,29 +270,29 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'the last primary is set aside if its synchronous replica has lost writes after the last watermark',
     'A tail counts as unacknowledged because a restarted replica lacks it.',
     MODES,
-    edit('overwrite.ts', 'needsClone, isInDoubt })', 'needsClone })'),
+    edit('tail.ts', 'isInDoubt: !isWaivedBy(certain)', 'isInDoubt: false'),
   ),
   mutant(
     'damaged-copy-is-empty',
     'a replica that has less than can be read of the damaged primary needs an approval',
     'A damaged copy takes no part in an election.',
     REDIS,
-    edit('eligibility.ts', '(each.isDamaged === true || mayBePrimary(ballot, other))', 'each.isDamaged !== true'),
-    edit('eligibility.ts', 'copiesIn(ballot).some(hasMore)', '[].some(hasMore)'),
+    edit('claims.ts', "each.kind === 'damaged' || !each.isNeverPromoted", "each.kind !== 'damaged'"),
+    edit('eligibility.ts', "fitness === 'declared' && copies.some(", "fitness === 'declared' && [].some("),
   ),
   mutant(
     'outside-writes-are-a-tail',
     'an old primary that was run by hand after a failover does not give up its tail',
     'What somebody else has written is judged by its offsets.',
     MODES,
-    edit('overwrite.ts', "source !== 'restore' && mayHoldAnything(copy)", "source === 'restore' && mayHoldAnything(copy)"),
+    edit('overwrite.ts', 'if (isUnmeasurable(content))', 'if (false)'),
   ),
   mutant(
     'kept-copy-is-overtaken',
     'a kept copy stays when the offset of the primary passes its own',
     'A kept copy is released once the primary has reached its offset.',
     REDIS,
-    edit('overwrite.ts', '!isInChosenCopy(overwrite, keptIn)', 'isInChosenCopy(overwrite, keptIn)'),
+    edit('overwrite.ts', '!isInChosenCopy(overwrite, own, theirs)', 'isInChosenCopy(overwrite, own, theirs)'),
   ),
   mutant(
     'preference-before-position',

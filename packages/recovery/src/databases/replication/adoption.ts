@@ -1,7 +1,8 @@
 // Checks `replication.adopt` against the data, and advises which copy it should name.
 import { type Message, say } from '@reknit/base/codes';
 import type { Observation } from '../../model/replication-driver.js';
-import { type Ballot, mayAdoptBeside, type Verdict } from './eligibility.js';
+import { type Ballot, classify } from './ballot.js';
+import { mayAdoptBeside, type Verdict } from './eligibility.js';
 import { describeExtent, isAhead, reaches } from './extent.js';
 import { newestGeneration } from './generation.js';
 import { isSuperseded } from './record.js';
@@ -46,7 +47,7 @@ export function adviceOnForeignData(step: Step, ballot: Ballot, ranking: readonl
   const holders = holdersAmong(seen).filter((each) => each.data === 'present' && !isSuperseded(record, each));
   const foreign = holders.filter((each) => each.dataset !== dataset);
   const [best] = ranking;
-  const mayHaveOwnData = [...seen.values()].includes(undefined) || !mayAdoptBeside(ballot);
+  const mayHaveOwnData = [...seen.values()].includes(undefined) || !mayAdoptBeside(classify(ballot));
   const isStuck = best?.fitness === 'unfit' && !mayHaveOwnData;
   const isAdopting = best?.fitness !== 'unfit' && best?.grounds === 'adopted';
   if (!foreign.some(({ name }) => name === step.name) || !(isStuck || isAdopting)) return undefined;

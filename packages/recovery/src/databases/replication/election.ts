@@ -8,8 +8,9 @@ import { type Message, said, say, textOf, type Wording } from '@reknit/base/code
 import type { Observation } from '../../model/replication-driver.js';
 import { sameAsk } from '../../state/promises.js';
 import { adviceOnForeignData } from './adoption.js';
+import type { Ballot } from './ballot.js';
 import type { Failover, RoleRestraint } from './contract.js';
-import type { Ballot, Verdict } from './eligibility.js';
+import type { Verdict } from './eligibility.js';
 import { describeExtent, isAhead, reaches } from './extent.js';
 import { isDiscardedEarly, keptReport } from './kept-copy.js';
 import { positionAgeMsMax } from './lease.js';

@@ -1,389 +1,276 @@
-// Judges what the promotion of each instance would lose. The record says which copies should have every write. Disks go back and
-// lose their tails, so that counts only as far as the watermark and the positions of the other copies agree.
+// Decides which instances may be promoted, and what each promotion would lose. It reads only kinds (copy-kinds.ts), relations and the
+// record. For each instance, the first of these that applies is its verdict:
+//
+//   the instance                                                           its promotion
+//   1. does not report, is not ready, or has damaged or given-up data      is impossible
+//   2. has none of the database's data                                     begins a new dataset, if at all
+//   3. has the kept copy that an operator chose                            goes ahead
+//   4. is in question, or may lack the writes of a copy that is            needs an approval
+//   5. has no claim (claims.ts), and is not ahead of a copy that has one   needs an approval
+//   6. has a claim that a damaged or a forked copy refutes                 needs an approval
+//   7. has a claim                                                         goes ahead, with the loss that the claim states
+//
+// A copy is *in question* if no position shows what it holds. `judge` has the rules 1 to 4, and `weigh` those that read positions.
+import type { Extent, Position } from '../../model/replication-driver.js';
+import { type Candidate, type Field, isInQuestion } from './ballot.js';
+import {
+  ANY_TAIL,
+  type Claim,
+  claimOf,
+  copiesIn,
+  lacksWritesOf,
+  lastPrimaryIn,
+  lossless,
+  type Reason,
+  UNKNOWN_LOSS,
+  whyNoClaim,
+} from './claims.js';
+import { isOfDatabase, isWrittenByHand } from './copy-kinds.js';
+import { describeExtent, reaches, relationOf } from './extent.js';
+import { type Fitness, type Grounds, isInUnknownHistory } from './promotions.js';
 
-import { formatBytes } from '../../model/format.js';
-import type { Extent, Observation, Position } from '../../model/replication-driver.js';
-import { describeExtent, isAhead, isForked, isWithin, mayHoldAnything, reaches } from './extent.js';
-import { type Fitness, type Grounds, isAccountedFor, isInUnknownHistory } from './promotions.js';
-import { isSuperseded, lagBehind, type Reference, type RoleRecord, type Watermark } from './record.js';
-import { mayBePrimary } from './step.js';
-
-export interface Verdict {
-  readonly name: string;
+interface Judgement extends Omit<Claim, 'fitness'> {
   readonly fitness: Fitness;
-  readonly grounds: Grounds;
-  /** It follows the instance's name. */
-  readonly why: string;
-  readonly loss: string;
-  readonly offset: number;
-  readonly extent?: Extent | undefined;
-  /** How much the last primary may have beyond this copy. Without it, nothing. */
-  readonly waivedBytes?: number;
   /** It needs no approval, but another candidate may have acknowledged writes that it lacks. */
   readonly isOutrun?: true;
   /** The ends of the other copies whose loss `loss` names. */
   readonly shown?: readonly Position[] | undefined;
-  /** It is promoted only after a wait for these absent instances. */
-  readonly late?: readonly string[];
   /** It has none of the component's data, and would begin a new dataset. */
   readonly founds?: true;
 }
 
-export interface Ballot {
-  /** It is absent if the store has lost it. */
-  readonly record: RoleRecord | undefined;
-  readonly dataset: string | undefined;
-  /** The last known position of the primary, if that is recent enough to bound the loss. */
-  readonly reference?: Reference | undefined;
-  /** That of the last primary. */
-  readonly watermark: Watermark | undefined;
-  readonly maxLagBytes: number;
-  readonly adopt?: string | undefined;
-  readonly neverPromote?: readonly string[] | undefined;
-  /** The fresh observation of each declared instance, in the order of the declaration. */
-  readonly seen: ReadonlyMap<string, Observation | undefined>;
-  /** The instances that wait for a person: with a kept copy, or without their volume. Those in `discarded` are listed too. */
-  readonly kept: readonly string[];
-  /** Those whose copies an operator has given up while they were in question. */
-  readonly discarded: readonly string[];
-  /** Those that would let their turn pass. */
-  readonly unable: readonly string[];
-  /** Those whose agents do not report. */
-  readonly absent: readonly string[];
-  /** Those whose process has neither streamed nor led, and so has only what its disk has kept. */
-  readonly restarted: readonly string[];
-  /** The last primary's report is older than this election, so it may even be older than its promotion. */
-  readonly isPrimaryOutdated?: boolean;
+export interface Verdict extends Judgement {
+  readonly name: string;
+  /** It is -1 if it is unknown. */
+  readonly offset: number;
+  readonly extent?: Extent | undefined;
 }
 
-interface Comparison extends Ballot {
-  /** The absent instances that are left out. */
-  readonly late: readonly string[];
+interface Contest extends Field {
+  /** The copies that pass the rules 1 and 2, each with its own claim if it has one. */
+  readonly claims: ReadonlyMap<Candidate, Claim | undefined>;
 }
-
-export const ORDER: readonly Fitness[] = ['lossless', 'declared', 'risky', 'unfit'];
-const ANY_TAIL: number = Number.POSITIVE_INFINITY;
 
 /** Returns a verdict for each instance, in the order of the declaration. */
-export function judgeCandidates(ballot: Ballot): readonly Verdict[] {
-  const verdicts = judgeEach(ballot, []);
-  const isStuck = verdicts.every(({ fitness }) => fitness === 'risky' || fitness === 'unfit');
-  const all = isStuck && mayLeaveAbsentOut(ballot) ? judgeEach(ballot, ballot.absent) : verdicts;
-  return all.map((own) => (own.fitness === 'unfit' ? own : besideCopiesInQuestion(ballot, own, all)));
+export function judgeCandidates(field: Field): readonly Verdict[] {
+  const contest = contestOf(field, lateInstancesOf(field));
+  return field.candidates.map((own) => ({
+    name: own.name,
+    extent: own.extent,
+    offset: own.offset ?? -1,
+    ...judge(contest, own),
+  }));
 }
 
-/** @param late the instances that are left out of the comparison */
-function judgeEach(ballot: Ballot, late: readonly string[]): readonly Verdict[] {
-  const alone = [...ballot.seen].map(([name, observation]): Verdict => {
-    const extent = holds(observation, ballot.dataset) ? observation?.extent : undefined;
-    const offset = (extent ?? observation)?.position?.offset ?? -1;
-    return { name, extent, offset, ...judge({ ...ballot, late }, name, observation) };
-  });
-  return alone.map((own) => (own.fitness === 'unfit' ? own : compared(ballot, own, alone)));
+function judge(contest: Contest, own: Candidate): Judgement {
+  const bar = whyBarred(contest, own);
+  if (bar !== undefined) return unfit(bar);
+  if (!isOfDatabase(own)) return judgeFounder(contest, own);
+  if (isChosen(contest, own)) return CHOSEN;
+  const doubt = doubtOf(contest, own);
+  return doubt === undefined ? weigh(contest, own) : askAbout(contest, own, doubt);
 }
-
-/** A last primary that has read its log back lacks only its last moments, so an absent copy cannot have much more. */
-function mayLeaveAbsentOut(ballot: Ballot): boolean {
-  const { record, absent, seen, dataset } = ballot;
-  if (record === undefined || absent.length === 0 || record.election?.cause === 'switchover') return false;
-  const last = seen.get(record.primary);
-  return holds(last, dataset) && last?.hasLog === true && last.extent !== undefined && !isInQuestion(ballot, record.primary);
-}
-
-/** It may be the best copy whatever the positions say, and nobody has been told of it yet. */
-export function isInQuestion({ seen, dataset, kept }: Ballot, name: string): boolean {
-  const observation = seen.get(name);
-  return observation !== undefined && holds(observation, dataset) && mayHoldAnything(observation) && !kept.includes(name);
-}
-
-/** It has run all the time, or is ahead of a copy that has, and that would otherwise be promoted in its place. */
-const hasBridgedOutage = ({ restarted }: Ballot, own: Verdict, all: readonly Verdict[]): boolean =>
-  !restarted.includes(own.name) ||
-  all.some(
-    ({ name, fitness, extent }) =>
-      !restarted.includes(name) && (fitness === 'lossless' || fitness === 'declared') && isAhead(own.extent, extent),
-  );
-
-/**
- * Somebody may have served clients from a copy in question while all instances were down, and only a person knows that. The last
- * primary needs none if it is that copy, and is known to have all that the others have.
- */
-function besideCopiesInQuestion(ballot: Ballot, own: Verdict, all: readonly Verdict[]): Verdict {
-  const { name, extent, offset, fitness, grounds, shown } = own;
-  const others = [...ballot.seen.keys()].filter((other) => other !== name && isInQuestion(ballot, other));
-  const isOwn = isInQuestion(ballot, name);
-  const isComparable = extent !== undefined || ballot.seen.size === 1;
-  const isTrusted = name === ballot.record?.primary && isComparable && fitness !== 'risky';
-  const isClear = isOwn ? isTrusted && others.length === 0 : others.length === 0 || hasBridgedOutage(ballot, own, all);
-  if (isClear || grounds === 'chosen') return own;
-  const describe = (each: string): string =>
-    ballot.seen.get(each)?.hasOutsideWrites === true
-      ? 'was written by a server that Reknit did not start'
-      : 'has files whose position cannot be told';
-  const why = isOwn ? describe(name) : `may lack writes of ${others[0]}, which ${describe(others[0]!)}`;
-  const loss = isOwn && fitness !== 'risky' ? 'whatever only another copy has' : own.loss;
-  const staying = others.map((other) => `; what only ${other} has is not served, and stays in a kept copy`);
-  // The approval waives no more than the verdict did, unless that was a risky one already.
-  const { waivedBytes = 0 } = own;
-  return { name, extent, offset, shown, ...risky(why, loss + staying.join('')), waivedBytes };
-}
-
-/** A copy that is ahead of another one loses no more than that. A declared loss never covers what another candidate has. */
-function compared(ballot: Ballot, own: Verdict, all: readonly Verdict[]): Verdict {
-  const { name, extent, offset } = own;
-  const isBlocked = ballot.seen.get(name)?.replayBlockedBy !== undefined;
-  const canLead = (each: string): boolean => each === ballot.record?.primary || ballot.seen.get(each)?.hasOutsideWrites !== true;
-  const isKnownInFull = (each: string): boolean => each !== ballot.record?.primary || ballot.isPrimaryOutdated !== true;
-  const [surpassed] = ORDER.slice(0, ORDER.indexOf(own.fitness)).flatMap((fitness) =>
-    all.filter(
-      (other) =>
-        other.fitness === fitness &&
-        other.grounds !== 'chosen' &&
-        canLead(name) &&
-        isKnownInFull(other.name) &&
-        isAhead(extent, other.extent) &&
-        !(isBlocked && fitness === 'lossless'),
-    ),
-  );
-  const lent = surpassed ? { ...surpassed, name, extent, offset, why: `is ahead of the copy that ${surpassed.why}` } : own;
-  const verdict = besideForkedCopies(ballot, besideDamagedCopies(ballot, lent));
-  const fuller = all.filter(
-    (other) =>
-      other.fitness !== 'unfit' && !ballot.unable.includes(other.name) && canLead(other.name) && isAhead(other.extent, extent),
-  );
-  if (verdict.fitness === 'declared' && fuller.length > 0) return { ...verdict, waivedBytes: 0, isOutrun: true };
-  // The watermark is some seconds old, so a disk that has restarted may reach it and still lack acknowledged writes.
-  const isUnproven = verdict.fitness === 'lossless' && verdict.grounds !== 'chosen' && ballot.restarted.includes(name);
-  if (isUnproven && fuller.some((other) => !ballot.kept.includes(other.name))) return { ...verdict, isOutrun: true };
-  if (verdict.fitness !== 'risky' || extent === undefined) return verdict;
-  const richer = all.filter(
-    (other) =>
-      other.extent &&
-      !reaches(extent, other.extent.position) &&
-      !ballot.kept.includes(other.name) &&
-      !isInQuestion(ballot, other.name),
-  );
-  const named = richer.map((other) => `, including what only ${other.name} has (at ${describeExtent(other.extent)})`);
-  return { ...verdict, loss: verdict.loss + named.join(''), shown: richer.map((other) => other.extent!.position) };
-}
-
-/** No declared loss covers what can be read of a damaged copy, because a person may be able to repair that. */
-function besideDamagedCopies(ballot: Ballot, own: Verdict): Verdict {
-  const { name, extent, offset } = own;
-  if (extent === undefined || own.fitness !== 'declared') return own;
-  const hasMore = ({ isDamaged, extent: readable }: Observation): boolean =>
-    isDamaged === true && readable !== undefined && !isAccountedFor(readable, extent, ballot.record?.promotions ?? []);
-  return copiesIn(ballot).some(hasMore)
-    ? { name, extent, offset, ...risky('has less than can be read of a damaged copy', UNKNOWN_LOSS) }
-    : own;
-}
-
-/** These grounds rest on the record, which goes back with the store, and not on a comparison with the other copies. */
-const OF_THE_RECORD: readonly Grounds[] = ['last-primary', 'synchronous', 'final', 'within-max-lag'];
-
-/**
- * A copy that went on in another direction shows that a restarted one may be on the wrong side. It has left either after the last
- * promotion, or by a promotion that the record lacks.
- */
-function besideForkedCopies(ballot: Ballot, own: Verdict): Verdict {
-  const { name, extent, offset } = own;
-  if (extent === undefined || !OF_THE_RECORD.includes(own.grounds) || !ballot.restarted.includes(name)) return own;
-  const { promotions = [] } = ballot.record ?? {};
-  const { fork, grounds } = promotions.at(-1) ?? {};
-  const isFirst = grounds === 'founded' || grounds === 'adopted';
-  const hasGoneOn = ({ extent: other, hasOutsideWrites }: Observation): boolean =>
-    other !== undefined &&
-    hasOutsideWrites !== true &&
-    isForked(other, extent) &&
-    (fork === undefined ? isFirst : reaches(other, fork) || isInUnknownHistory(other, extent, promotions)) &&
-    !isAccountedFor(other, extent, promotions);
-  return copiesIn(ballot).some(hasGoneOn)
-    ? { name, extent, offset, ...risky('has parted from a copy that may have later writes', UNKNOWN_LOSS) }
-    : own;
-}
-
-type Judgement = Omit<Verdict, 'name' | 'offset' | 'extent'>;
-
-export const NO_LOSS = 'no acknowledged write';
-const UNKNOWN_LOSS = 'an unknown amount of acknowledged writes';
 
 const unfit = (why: string): Judgement => ({ fitness: 'unfit', grounds: 'approved', why, loss: '' });
-const risky = (why: string, loss: string): Judgement => ({
-  fitness: 'risky',
-  grounds: 'approved',
-  why,
-  loss,
-  waivedBytes: ANY_TAIL,
-});
-const lossless = (grounds: Grounds, why: string, waivedBytes: number): Judgement => ({
-  fitness: 'lossless',
-  grounds,
-  why,
-  loss: NO_LOSS,
-  waivedBytes,
-});
+const risky = (reason: Reason): Judgement => ({ fitness: 'risky', grounds: 'approved', waivedBytes: ANY_TAIL, ...reason });
 
-const holds = (observation: Observation | undefined, dataset: string | undefined): boolean =>
-  observation?.data === 'present' && dataset !== undefined && observation.dataset === dataset;
+// Rule 1: who cannot be promoted, even with an approval.
 
-export const isLastPrimary = (record: RoleRecord, name: string, { incarnation }: Observation): boolean =>
-  name === record.primary && (record.incarnation ?? incarnation) === incarnation;
-
-function judge(ballot: Comparison, name: string, observation: Observation | undefined): Judgement {
-  const { record } = ballot;
-  if (observation === undefined) return unfit('does not report');
-  if (observation.role === 'unmanaged') return unfit('is run by something other than Reknit');
-  if (ballot.discarded.includes(name)) return unfit('has a copy that an operator has discarded');
-  if (isSuperseded(record, observation)) return unfit('has data that a restore has replaced');
-  if (!mayBePrimary(ballot, name) && name !== record?.primary) return unfit('is listed in replication.neverPromote');
-  if (observation.isDisplaced === true && observation.position === undefined) return unfit('has not loaded its data directory');
-  return (holds(observation, ballot.dataset) ? judgeWithData : judgeWithoutData)(ballot, name, observation);
+function whyBarred(field: Field, own: Candidate): string | undefined {
+  const { record } = field;
+  const { kind, server, custody } = own;
+  if (kind === 'absent') return 'does not report';
+  if (server === 'unmanaged') return 'is run by something other than Reknit';
+  if (custody === 'discarded') return 'has a copy that an operator has discarded';
+  if (kind === 'superseded') return 'has data that a restore has replaced';
+  if (own.isNeverPromoted && own.name !== record?.primary) return 'is listed in replication.neverPromote';
+  if (server === 'displaced') return 'has not loaded its data directory';
+  if (!isOfDatabase(own)) return kind !== 'foreign' && custody === 'kept' ? 'lacks its volume' : undefined;
+  if (kind === 'damaged') return 'has damaged data: unless another copy is sound, repair its files or restore a backup';
+  return whyNotReady(field, own);
 }
 
-function judgeWithData(ballot: Comparison, name: string, observation: Observation): Judgement {
-  const { record } = ballot;
-  const resumes = observation.canResume === true && (record === undefined || isLastPrimary(record, name, observation));
-  if (observation.role === 'stopped' && observation.isDamaged === true)
-    return unfit('has damaged data: unless another copy is sound, repair its files or restore a backup');
-  if (observation.role !== (resumes ? 'stopped' : 'replica'))
-    return unfit(`is ${observation.role === 'primary' ? 'not fenced' : observation.role}`);
-  if (observation.upstream !== undefined) return unfit('has not left the last primary yet');
-  if (record === undefined)
-    return risky('has data, but the store has lost the record of the primary', 'whatever only another copy has');
-  if (record.election?.isChosen === true && record.election.to === name)
-    return { ...lossless('chosen', 'has the copy that an operator chose', ANY_TAIL), loss: 'what only the last primary has' };
-  if (isLastPrimary(record, name, observation)) return judgeLastPrimary(ballot, record, observation);
-  if (observation.fault !== undefined) return unfit(`cannot take writes: ${observation.fault}`);
-  const judgement = judgeReplica(ballot, record, name, observation);
-  return (judgement.fitness === 'risky' && judgeAgainstAll(ballot, record, name, observation)) || judgement;
+function whyNotReady(field: Field, own: Candidate): string | undefined {
+  const { record } = field;
+  const { server, office } = own;
+  if (server === 'primary') return 'is not fenced';
+  if (server === 'following') return 'has not left the last primary yet';
+  // Only the last primary may start as a primary. Any other copy stands for election as a running replica.
+  if (server === 'resumable' && record !== undefined && office !== 'last-primary') return 'is stopped';
+  if (server === 'stopped' || server === 'starting') return `is ${server}`;
+  // A fault bars only a copy that would take the role from another one.
+  const isSuccessor = record !== undefined && office !== 'last-primary' && !isChosen(field, own);
+  return isSuccessor && own.fault !== undefined ? `cannot take writes: ${own.fault}` : undefined;
+}
+
+// Rule 2: an instance without the database's data.
+
+function judgeFounder(field: Field, { name, kind }: Candidate): Judgement {
+  const { record, dataset, candidates, adopt } = field;
+  const grounds = kind === 'foreign' ? 'adopted' : 'founded';
+  // The database has never had data, so there is nothing to lose.
+  if (dataset === undefined && name === record?.primary)
+    return { ...lossless(grounds, 'was creating the first copy', 0), founds: true };
+  const why = kind === 'foreign' ? 'has the data of another database' : kind === 'broken' ? 'has damaged data' : 'has no data';
+  const hasHolder = candidates.some(isOfDatabase);
+  const founding = (instead: string): Judgement => {
+    const where = hasHolder ? 'which only a stopped instance has' : 'which no instance that reports has';
+    return { ...risky({ why, loss: `ALL DATA of the database, ${where}; ${instead}` }), grounds, founds: true };
+  };
+  // If `replication.adopt` names data, only those may take the place of the database.
+  if (candidates.some((each) => each.name === adopt && !['absent', 'empty', 'broken'].includes(each.kind)))
+    return name === adopt && mayAdoptBeside(field) ? founding('the data of replication.adopt replace them') : unfit(why);
+  return kind === 'empty' && !hasHolder ? founding('it starts empty') : unfit(why);
 }
 
 /**
  * No copy of the dataset stands against the adoption of other data. Without a record, neither does one that stays stopped: it is
  * damaged, or its agent remembers yet another dataset. An adoption leaves it untouched.
  */
-export const mayAdoptBeside = ({ record, dataset, seen }: Ballot): boolean =>
-  [...seen.values()].every(
-    (each) => !holds(each, dataset) || (record === undefined && each?.role === 'stopped' && each.canResume !== true),
+export const mayAdoptBeside = ({ record, candidates }: Field): boolean =>
+  candidates.every((each) => !isOfDatabase(each) || (record === undefined && each.server === 'stopped'));
+
+// Rule 3: an operator was shown the loss, and has chosen.
+
+const CHOSEN: Judgement = {
+  ...lossless('chosen', 'has the copy that an operator chose', ANY_TAIL),
+  loss: 'what only the last primary has',
+};
+
+const isChosen = ({ record }: Field, { name }: Candidate): boolean =>
+  record?.election?.isChosen === true && record.election.to === name;
+
+// Rule 4: somebody may have served clients from a copy in question while all instances were down, and only a person knows that.
+
+const othersInQuestion = ({ candidates }: Field, own: Candidate): readonly Candidate[] =>
+  candidates.filter((other) => other !== own && isInQuestion(other));
+
+/** Returns why a copy in question stands against this promotion. */
+function doubtOf(contest: Contest, own: Candidate): string | undefined {
+  const [other] = othersInQuestion(contest, own);
+  if (isInQuestion(own)) return other === undefined && isContinuedPrimary(contest, own) ? undefined : describeQuestion(own);
+  if (other === undefined || hasBridgedOutage(contest, own)) return undefined;
+  return `may lack writes of ${other.name}, which ${describeQuestion(other)}`;
+}
+
+/** It is the last primary, and is known to have all that the others have. To serve from it by hand is what an operator does. */
+const isContinuedPrimary = (contest: Contest, own: Candidate): boolean =>
+  own === lastPrimaryIn(contest) && (own.extent !== undefined || contest.candidates.length === 1) && hasSoundClaim(contest, own);
+
+/** It has run all the time, or is ahead of a copy that has, and that would otherwise be promoted in its place. */
+const hasBridgedOutage = (contest: Contest, own: Candidate): boolean =>
+  own.kind === 'current' ||
+  [...contest.claims.keys()].some(
+    (other) => other.kind === 'current' && relationOf(own, other) === 'ahead' && hasSoundClaim(contest, other),
   );
 
-function judgeWithoutData(ballot: Ballot, name: string, { data }: Observation): Judgement {
-  const { record, dataset, seen, adopt, kept } = ballot;
-  if (data !== 'present' && kept.includes(name)) return unfit('lacks its volume');
-  const grounds = data === 'present' ? 'adopted' : 'founded';
-  if (dataset === undefined && name === record?.primary)
-    return { ...lossless(grounds, 'was creating the first copy', 0), founds: true };
-  const why = data === 'present' ? 'has the data of another database' : data === 'broken' ? 'has damaged data' : 'has no data';
-  const adopted = adopt !== undefined && seen.get(adopt)?.data === 'present' ? adopt : undefined;
-  const hasHolder = [...seen.values()].some((each) => holds(each, dataset));
-  const mayFound = adopted === undefined ? !hasHolder && data !== 'present' : name === adopted && mayAdoptBeside(ballot);
-  if (!mayFound || data === 'broken') return unfit(why);
-  const instead = adopted === undefined ? 'it starts empty' : 'the data of replication.adopt replace them';
-  const where = hasHolder ? 'which only a stopped instance has' : 'which no instance that reports has';
-  return { ...risky(why, `ALL DATA of the database, ${where}; ${instead}`), grounds, founds: true };
-}
+const describeQuestion = (copy: Candidate): string =>
+  isWrittenByHand(copy) ? 'was written by a server that Reknit did not start' : 'has files whose position cannot be told';
 
-/** It lacks something that the last primary had at its promotion, or has acknowledged since. */
-const lacksAcknowledged = ({ record, watermark }: Ballot, extent: Extent | undefined): boolean =>
-  extent !== undefined && [record?.promotions?.at(-1)?.fork, watermark?.position].some((each) => each && !reaches(extent, each));
-
-/** Returns undefined if the watermark is unknown, or the copy is on another line. */
-export function lagToWatermark({ record, watermark }: Ballot, extent: Extent): number | undefined {
-  const { fork } = record?.promotions?.at(-1) ?? {};
-  const last = watermark?.position;
-  if (last === undefined) return undefined;
-  if (reaches(extent, last)) return 0;
-  // A Redis that never had a replica does not count its writes, so its offset stays at the fork.
-  const ends = fork !== undefined && last.offset > fork.offset + 1 ? [last, fork] : [last];
-  return isWithin(extent.position, ends) ? last.offset - extent.position.offset : undefined;
-}
-
-/** Lists the copies whose writes count: a kept one has waited for a person since an earlier election. */
-const copiesIn = ({ seen, dataset, kept }: Ballot): readonly Observation[] =>
-  [...seen].flatMap(([name, each]) => (each && holds(each, dataset) && !kept.includes(name) ? [each] : []));
-
-/** Only flushed writes are replicated, so a primary that is behind a replica has lost some. */
-function judgeLastPrimary(ballot: Ballot, record: RoleRecord, { extent }: Observation): Judgement {
-  const isOutrun = copiesIn(ballot).some(
-    ({ extent: other }) => isAhead(other, extent) && !isAccountedFor(other!, extent!, record.promotions ?? []),
+/** The approval covers the loss that the positions show, and no more. The other copies in question are kept. */
+function askAbout(contest: Contest, own: Candidate, why: string): Judgement {
+  const { fitness, loss, shown, waivedBytes = 0 } = weigh(contest, own);
+  const lost = isInQuestion(own) && fitness !== 'risky' ? 'whatever only another copy has' : loss;
+  const staying = othersInQuestion(contest, own).map(
+    ({ name }) => `; what only ${name} has is not served, and stays in a kept copy`,
   );
-  return lacksAcknowledged(ballot, extent) || isOutrun
-    ? risky('is the last primary, but its disk has lost writes', UNKNOWN_LOSS)
-    : lossless('last-primary', 'is the last primary, with all its data', 0);
+  return { ...risky({ why, loss: lost + staying.join('') }), shown, waivedBytes };
 }
 
-function judgeReplica(ballot: Ballot, record: RoleRecord, name: string, observation: Observation): Judgement {
-  const { election, synchronous } = record;
-  const { extent, position } = observation;
-  const isComplete = !lacksAcknowledged(ballot, extent);
-  if (ballot.kept.includes(name)) return risky('has a copy that was kept apart', 'every write since it was detached');
-  if (synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation))
-    return isComplete
-      ? lossless('synchronous', 'is the synchronous replica', ANY_TAIL)
-      : risky('is the synchronous replica, but its disk has lost writes', UNKNOWN_LOSS);
-  if (isComplete && election?.isFinal === true && election.last !== undefined && lagBehind(election.last, position) === 0)
-    return lossless('final', 'has the final position of the last primary', ANY_TAIL);
-  return judgeByLag(ballot, record, observation);
-}
+// Rules 5 to 7: disks go back and lose their tails, so the record counts only as far as the positions agree.
 
-function judgeByLag(
-  { reference, maxLagBytes, watermark }: Ballot,
-  { mode, election }: RoleRecord,
-  { extent, position }: Observation,
-): Judgement {
-  const heardLag = reference && lagBehind(reference, position);
-  if (heardLag === undefined) return risky('is behind the last primary by an unknown amount', UNKNOWN_LOSS);
-  const lag = Math.max(heardLag, extent && watermark ? watermark.position.offset - extent.position.offset : 0);
-  const why = `is ${formatBytes(lag)} behind the last known position of the primary`;
-  const loss = `${formatBytes(lag)} of changes, and what the primary acknowledged after its last report`;
-  if (mode !== 'async') return risky(`is not the synchronous replica, and ${why}`, loss);
-  if (election?.cause === 'switchover') return risky(`${why}, and a switchover must lose nothing`, loss);
-  return lag <= maxLagBytes
-    ? { fitness: 'declared', grounds: 'within-max-lag', why, loss, waivedBytes: ANY_TAIL }
-    : risky(`${why}, which is more than maxLag`, loss);
-}
-
-/** Once every instance has told what it holds, no better copy can turn up except on a volume that is away. */
-function judgeAgainstAll(ballot: Comparison, record: RoleRecord, name: string, own: Observation): Judgement | undefined {
-  const { seen, dataset, maxLagBytes, late } = ballot;
-  const { extent } = own;
-  const hasTold = (each: Observation | undefined): boolean =>
-    each !== undefined &&
-    (!holds(each, dataset) ||
-      each.isDamaged === true ||
-      each.canResume === true ||
-      (each.role === 'replica' && each.upstream === undefined));
-  const haveAllTold = [...seen].every(([other, each]) => hasTold(each) || late.includes(other));
-  if (record.mode !== 'async' || ballot.kept.includes(name) || !haveAllTold) return undefined;
-  const copies = copiesIn(ballot);
-  const best = { fitness: 'declared', grounds: 'most-advanced', loss: 'the writes that had reached no disk' } as const;
-  // Files that an older version left have no position.
-  if (extent === undefined)
-    return name === record.primary &&
-      late.length === 0 &&
-      own.isRestored === true &&
-      copies.every((each) => (each.extent ?? each.position) === undefined)
-      ? { ...best, why: 'is the last primary, and all instances have restarted' }
-      : undefined;
-  const rivals = [...seen].flatMap(([other, each]) =>
-    each && copies.includes(each) && (each.isDamaged === true || mayBePrimary(ballot, other)) ? (each.extent ?? []) : [],
+function weigh(contest: Contest, own: Candidate): Judgement {
+  const claim = bestClaimOf(contest, own);
+  if (claim === undefined) return askToLose(contest, own, whyNoClaim(contest, own));
+  const refutation = refutationOf(contest, own, claim);
+  if (refutation !== undefined) return askToLose(contest, own, { why: refutation, loss: UNKNOWN_LOSS });
+  const fuller = [...contest.claims.keys()].filter(
+    (other) => relationOf(own, other) === 'behind' && !contest.unable.includes(other.name) && mayLead(contest, other),
   );
-  if (!rivals.every((other) => isAccountedFor(other, extent, record.promotions ?? []))) return undefined;
-  const lag = lagToWatermark(ballot, extent);
-  const isWithinMaxLag = lag !== undefined && lag <= maxLagBytes;
-  const isUnmeasured = ballot.watermark === undefined && !lacksAcknowledged(ballot, extent);
-  if (late.length > 0) {
-    const loss = `the writes that had reached no disk except that of ${late.join(' or ')}, up to maxLag`;
-    const why = 'has the most advanced of the copies that report';
-    return isWithinMaxLag || isUnmeasured ? { ...best, why, loss, late, waivedBytes: maxLagBytes } : undefined;
-  }
-  // What lies behind the damage of the others may be far more, and no second copy shows that this one was current.
-  const isOnlySurvivor = copies.length > 1 && copies.every((each) => each === own || each.isDamaged === true);
-  if (isOnlySurvivor && name !== record.primary && lag !== 0) return undefined;
-  const why = 'has the most advanced of all copies';
-  if (isWithinMaxLag) return { ...best, why, waivedBytes: maxLagBytes };
-  // A crash loses what the primary's persistence allows, however much that is. An orderly stop saves everything.
-  const last = seen.get(record.primary);
-  const hasCrashed = last?.isRestored === true && last.extent !== undefined && record.election?.cause !== 'stop';
-  return hasCrashed || isUnmeasured ? { ...best, why } : undefined;
+  // A declared loss never covers what another candidate has.
+  if (claim.fitness === 'declared' && fuller.length > 0) return { ...claim, waivedBytes: 0, isOutrun: true };
+  // The watermark is some seconds old, so a disk that has restarted may reach it and still lack acknowledged writes.
+  const isUnproven = own.kind !== 'current' && fuller.some(({ custody }) => custody === 'none');
+  return isUnproven ? { ...claim, isOutrun: true } : claim;
+}
+
+function hasSoundClaim(contest: Contest, own: Candidate): boolean {
+  if (isChosen(contest, own)) return true;
+  const claim = bestClaimOf(contest, own);
+  return claim !== undefined && refutationOf(contest, own, claim) === undefined;
+}
+
+/** A copy that is ahead of another one loses no more than that, and so has its claim too. */
+function bestClaimOf(contest: Contest, own: Candidate): Claim | undefined {
+  const borrowed = [...contest.claims].flatMap(([other, claim]) =>
+    claim !== undefined && mayBorrow(contest, own, other, claim)
+      ? { ...claim, why: `is ahead of the copy that ${claim.why}` }
+      : [],
+  );
+  const claims = [contest.claims.get(own) ?? [], borrowed].flat();
+  return claims.find(({ fitness }) => fitness === 'lossless') ?? claims[0];
+}
+
+function mayBorrow(contest: Contest, own: Candidate, other: Candidate, { fitness }: Claim): boolean {
+  // A report from before this election may not show all that the last primary has.
+  if (other === lastPrimaryIn(contest) && contest.isPrimaryOutdated === true) return false;
+  // A promotion waits for the replay, so a blocked replica must not go before a copy that is just as complete.
+  if (own.isReplayBlocked && fitness === 'lossless') return false;
+  return relationOf(own, other) === 'ahead' && mayLead(contest, own);
+}
+
+/** A lead that somebody has written by hand proves nothing, except on the last primary. */
+const mayLead = (field: Field, copy: Candidate): boolean => !isWrittenByHand(copy) || copy === lastPrimaryIn(field);
+
+/** These grounds rest on the record, which goes back with the store, and not on a comparison with the other copies. */
+const OF_THE_RECORD: readonly Grounds[] = ['last-primary', 'synchronous', 'final', 'within-max-lag'];
+
+function refutationOf(field: Field, own: Candidate, { fitness, grounds }: Claim): string | undefined {
+  const copies = copiesIn(field);
+  // No declared loss covers what can be read of a damaged copy, because a person may be able to repair that.
+  if (fitness === 'declared' && copies.some((other) => other.kind === 'damaged' && lacksWritesOf(field, own, other)))
+    return 'has less than can be read of a damaged copy';
+  // A copy that went on in another direction shows that a restarted one may be on the wrong side.
+  if (own.kind !== 'current' && OF_THE_RECORD.includes(grounds) && copies.some((other) => hasGoneOn(field, own, other)))
+    return 'has parted from a copy that may have later writes';
+  return undefined;
+}
+
+/** The other copy has left this one's line after the last promotion, or by a promotion that the record lacks. */
+function hasGoneOn(field: Field, own: Candidate, other: Candidate): boolean {
+  if (relationOf(own, other) !== 'forked' || isWrittenByHand(other) || !lacksWritesOf(field, own, other)) return false;
+  const { promotions = [] } = field.record ?? {};
+  const { fork, grounds } = promotions.at(-1) ?? {};
+  if (fork === undefined) return grounds === 'founded' || grounds === 'adopted';
+  return reaches(other.extent!, fork) || isInUnknownHistory(other.extent!, own.extent!, promotions);
+}
+
+/** The plan names each copy whose writes the approval gives up. Those in question are kept instead. */
+function askToLose(field: Field, own: Candidate, { why, loss }: Reason): Judgement {
+  const richer = copiesIn(field).filter((other) => ['behind', 'forked'].includes(relationOf(own, other)) && !isInQuestion(other));
+  const named = richer.map(({ name, extent }) => `, including what only ${name} has (at ${describeExtent(extent)})`);
+  return { ...risky({ why, loss: loss + named.join('') }), shown: richer.map(({ extent }) => extent!.position) };
+}
+
+// Who takes part.
+
+/** An operator's choice says nothing of what a copy holds, so it is no claim that another one could borrow. */
+function contestOf(field: Field, late: readonly string[]): Contest {
+  const standing = field.candidates.filter((each) => isOfDatabase(each) && whyBarred(field, each) === undefined);
+  return {
+    claims: new Map(standing.map((own) => [own, isChosen(field, own) ? undefined : claimOf(field, own, late)])),
+    ...field,
+  };
+}
+
+/**
+ * The absent instances are left out if nobody could be promoted otherwise, and the last primary has read its log back. It then lacks
+ * only its last moments, so an absent copy cannot have much more.
+ */
+function lateInstancesOf(field: Field): readonly string[] {
+  const last = lastPrimaryIn(field);
+  const hasReadLog = last?.loadedFrom === 'log' && last.extent !== undefined && !isInQuestion(last);
+  if (!hasReadLog || field.record?.election?.cause === 'switchover') return [];
+  const contest = contestOf(field, []);
+  return [...contest.claims.keys()].some((each) => hasSoundClaim(contest, each)) ? [] : field.absent;
 }

@@ -17,13 +17,23 @@ export const isWithin = (position: Position, ends: readonly Position[]): boolean
 /** It is false only if the copy certainly lacks something up to this position. */
 export const reaches = (extent: Extent, position: Position): boolean => isWithin(position, endsOf(extent));
 
-/** The first has all that the second has, and certainly more. */
-export const isAhead = (first: Extent | undefined, second: Extent | undefined): boolean =>
-  first !== undefined && second !== undefined && reaches(first, second.position) && !reaches(second, first.position);
+/** `ahead` has all that the other has, and certainly more. In a fork, each has something that the other lacks. */
+export type Relation = 'equal' | 'ahead' | 'behind' | 'forked' | 'unknown';
 
-/** Each has something that the other lacks. */
-export const isForked = (first: Extent | undefined, second: Extent | undefined): boolean =>
-  first !== undefined && second !== undefined && !reaches(first, second.position) && !reaches(second, first.position);
+interface Placed {
+  readonly extent?: Extent | undefined;
+}
+
+/** Returns what the first copy is to the second. */
+export function relationOf({ extent: first }: Placed, { extent: second }: Placed): Relation {
+  if (first === undefined || second === undefined) return 'unknown';
+  const isContained = reaches(second, first.position);
+  if (reaches(first, second.position)) return isContained ? 'equal' : 'ahead';
+  return isContained ? 'behind' : 'forked';
+}
+
+export const isAhead = (first: Extent | undefined, second: Extent | undefined): boolean =>
+  relationOf({ extent: first }, { extent: second }) === 'ahead';
 
 /**
  * No position shows what it holds: somebody else has written it, or it has loaded files that should have a position and have none.

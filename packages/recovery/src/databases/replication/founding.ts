@@ -3,8 +3,8 @@
 import type { Wording } from '@reknit/base/codes';
 import type { Observation } from '../../model/replication-driver.js';
 import { adviceOnForeignData, type Holder, holdersAmong, whyNotAdopted } from './adoption.js';
+import type { Ballot } from './ballot.js';
 import { ASK_OPERATOR_AFTER_MS, ballotOf, loadingPeer, planOf, take, takeIfApproved, UNKNOWN_ELECTION } from './election.js';
-import type { Ballot } from './eligibility.js';
 import { newestGeneration } from './generation.js';
 import { rankCandidates } from './ranking.js';
 import { mayBePrimary, type Step } from './step.js';

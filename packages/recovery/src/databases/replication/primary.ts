@@ -1,7 +1,7 @@
 // Takes a term from its record to a verified primary: data, watchdog, replicas, promotion, record, and a client's write.
 import type { Millis } from '@reknit/base';
 import type { Observation } from '../../model/replication-driver.js';
-import { NO_LOSS } from './eligibility.js';
+import { NO_LOSS } from './claims.js';
 import { leaveHungDisk } from './hung-disk.js';
 import { clearanceFor, forgetKept, obeyPromotion } from './kept-copy.js';
 import { isForeign } from './replica.js';

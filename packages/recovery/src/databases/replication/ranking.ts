@@ -1,22 +1,30 @@
 // Orders the candidates of an election. Each step keeps the best of those that the step before it has left, and
 // docs/database-copies.md lists the steps under the same names.
-import { type Ballot, isInQuestion, judgeCandidates, lagToWatermark, ORDER, type Verdict } from './eligibility.js';
-import { isAhead, isForked } from './extent.js';
+import { type Ballot, type Candidate, classify, type Field, isInQuestion } from './ballot.js';
+import { judgeCandidates, type Verdict } from './eligibility.js';
+import { relationOf } from './extent.js';
+import type { Fitness } from './promotions.js';
+
+interface Entry extends Verdict {
+  readonly copy: Candidate;
+}
 
 /** Returns the scores of a candidate among its remaining rivals. Lower is better, and a later score only breaks a tie. */
-type RankingStep = (ballot: Ballot, own: Verdict, rivals: readonly Verdict[]) => readonly number[];
+type RankingStep = (field: Field, own: Entry, rivals: readonly Entry[]) => readonly number[];
 
 const STEPS: readonly RankingStep[] = [byLoss, byStanding, byPosition, byFork, byPreference];
 
 /** Returns a verdict for each instance, the best candidate first. A tie goes to the one that is declared first. */
 export function rankCandidates(ballot: Ballot): readonly Verdict[] {
-  const ranking: Verdict[] = [];
-  for (let left = judgeCandidates(ballot); left.length > 0; left = left.filter((each) => each !== ranking.at(-1)))
-    ranking.push(STEPS.reduce((rivals, step) => bestOf(rivals, (own) => step(ballot, own, rivals)), left)[0]!);
+  const field = classify(ballot);
+  const entries = judgeCandidates(field).map((verdict, at): Entry => ({ copy: field.candidates[at]!, ...verdict }));
+  const ranking: Entry[] = [];
+  for (let left = entries; left.length > 0; left = left.filter((each) => each !== ranking.at(-1)))
+    ranking.push(STEPS.reduce((rivals, step) => bestOf(rivals, (own) => step(field, own, rivals)), left)[0]!);
   return ranking;
 }
 
-function bestOf(rivals: readonly Verdict[], scoresOf: (own: Verdict) => readonly number[]): readonly Verdict[] {
+function bestOf(rivals: Entry[], scoresOf: (own: Entry) => readonly number[]): Entry[] {
   const scores = rivals.map(scoresOf);
   const compare = (left: readonly number[], right: readonly number[]): number =>
     left.map((score, at) => score - right[at]!).find((difference) => difference !== 0) ?? 0;
@@ -24,69 +32,71 @@ function bestOf(rivals: readonly Verdict[], scoresOf: (own: Verdict) => readonly
   return rivals.filter((_, at) => compare(scores[at]!, best!) === 0);
 }
 
-function byLoss(_: Ballot, { fitness }: Verdict): readonly number[] {
-  return [ORDER.indexOf(fitness)];
+const FITNESSES: readonly Fitness[] = ['lossless', 'declared', 'risky', 'unfit'];
+
+function byLoss(_: Field, { fitness }: Entry): readonly number[] {
+  return [FITNESSES.indexOf(fitness)];
 }
 
 const STANDINGS = ['chosen', 'continued by hand', 'known', 'kept', 'unknown'] as const;
 
-function byStanding(ballot: Ballot, own: Verdict, rivals: readonly Verdict[]): readonly number[] {
-  return [STANDINGS.indexOf(standingOf(ballot, own, rivals))];
+function byStanding(field: Field, own: Entry, rivals: readonly Entry[]): readonly number[] {
+  return [STANDINGS.indexOf(standingOf(field, own, rivals))];
 }
 
 /** Promoting a known copy destroys nothing, because the copy in question is then kept. Only the last primary's goes before it. */
-function standingOf(ballot: Ballot, own: Verdict, rivals: readonly Verdict[]): (typeof STANDINGS)[number] {
-  const { name, grounds, extent, offset } = own;
+function standingOf(field: Field, own: Entry, rivals: readonly Entry[]): (typeof STANDINGS)[number] {
+  const { name, grounds, copy, offset } = own;
   if (grounds === 'chosen') return 'chosen';
-  const isKept = ballot.kept.includes(name);
-  if (!isKept && !isInQuestion(ballot, name)) return offset < 0 ? 'unknown' : 'known';
-  const lacksWrites = rivals.some((other) => isAhead(other.extent, extent) || isForked(other.extent, extent));
-  if (!isKept && name === ballot.record?.primary && !lacksWrites) return 'continued by hand';
+  const isKept = copy.custody !== 'none';
+  if (!isKept && !isInQuestion(copy)) return offset < 0 ? 'unknown' : 'known';
+  const lacksWrites = rivals.some((other) => ['behind', 'forked'].includes(relationOf(own, other)));
+  if (!isKept && name === field.record?.primary && !lacksWrites) return 'continued by hand';
   return offset < 0 ? 'unknown' : 'kept';
 }
 
 /** Counts the rivals that are ahead. Copies in memory have only an offset. */
-function byPosition(ballot: Ballot, own: Verdict, rivals: readonly Verdict[]): readonly number[] {
+function byPosition(field: Field, own: Entry, rivals: readonly Entry[]): readonly number[] {
   // A lossless copy that never stopped has every acknowledged write, so no lead over it can spoil a handover.
-  const isComplete = own.fitness === 'lossless' && !ballot.restarted.includes(own.name);
-  const counts = ({ name }: Verdict): boolean =>
-    !isComplete || (own.name !== ballot.record?.election?.to && !isLeaving(ballot, name));
-  const leads = ({ extent, offset }: Verdict): boolean =>
-    (extent ?? own.extent) === undefined ? offset > own.offset : isAhead(extent, own.extent);
+  const isComplete = own.fitness === 'lossless' && own.copy.kind === 'current';
+  const counts = (other: Entry): boolean => !isComplete || (own.name !== field.record?.election?.to && !isLeaving(field, other));
+  const leads = (other: Entry): boolean =>
+    (other.extent ?? own.extent) === undefined ? other.offset > own.offset : relationOf(other, own) === 'ahead';
   return [rivals.filter((other) => counts(other) && leads(other)).length];
 }
 
 /** Of two forks, the one in which the last primary wrote comes first, and otherwise the one that was written last. */
-function byFork(ballot: Ballot, { extent }: Verdict, rivals: readonly Verdict[]): readonly number[] {
-  if (extent === undefined || !rivals.some((other) => isForked(extent, other.extent))) return [0, 0];
-  return [lagToWatermark(ballot, extent) ?? Number.MAX_SAFE_INTEGER, -(extent.writtenAt ?? 0)];
+function byFork(_: Field, own: Entry, rivals: readonly Entry[]): readonly number[] {
+  if (!rivals.some((other) => relationOf(own, other) === 'forked')) return [0, 0];
+  return [own.copy.lagToWatermark ?? Number.MAX_SAFE_INTEGER, -(own.extent?.writtenAt ?? 0)];
 }
 
-function byPreference(ballot: Ballot, own: Verdict): readonly number[] {
+function byPreference(field: Field, own: Entry): readonly number[] {
   const { name, grounds, extent, offset } = own;
   return [
     // A copy that has just loaded its files does not displace an equal one, whose plan a person may be reading.
     Number(grounds === 'most-advanced'),
-    ROLES.indexOf(roleOf(ballot, own)),
+    ROLES.indexOf(roleOf(field, own)),
     -(extent?.atMost ?? offset),
-    Number(ballot.seen.get(name)?.replayBlockedBy !== undefined),
-    Number(name !== ballot.adopt),
-    Number(isLeaving(ballot, name)),
+    Number(own.copy.isReplayBlocked),
+    Number(name !== field.adopt),
+    Number(isLeaving(field, own)),
   ];
 }
 
 const ROLES = ['successor', 'last primary', 'other', 'leaving'] as const;
 
-function roleOf(ballot: Ballot, { name, fitness }: Verdict): (typeof ROLES)[number] {
-  const { primary, election } = ballot.record ?? {};
+function roleOf(field: Field, own: Entry): (typeof ROLES)[number] {
+  const { name, fitness } = own;
+  const { primary, election } = field.record ?? {};
   if (name === election?.to && fitness === 'lossless') return 'successor';
   if (name !== primary) return 'other';
-  if (!isLeaving(ballot, name)) return 'last primary';
+  if (!isLeaving(field, own)) return 'last primary';
   return fitness === 'lossless' ? 'leaving' : 'other';
 }
 
 /** It is the last primary, and has given its role up. */
-function isLeaving({ record, seen }: Ballot, name: string): boolean {
+function isLeaving({ record }: Field, { name, copy }: Entry): boolean {
   const cause = name === record?.primary ? record.election?.cause : undefined;
-  return cause === 'switchover' || cause === 'fault' || (cause === 'stop' && seen.get(name)?.canResume !== true);
+  return cause === 'switchover' || cause === 'fault' || (cause === 'stop' && copy.server !== 'resumable');
 }

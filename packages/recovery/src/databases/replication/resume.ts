@@ -1,7 +1,7 @@
 // Starts the recorded primary as a primary again, where a start as a replica would drop data. The usual order is reversed for it: it
 // stands for election while it is stopped, and its start waits for its lease and its watchdog.
 import type { Observation } from '../../model/replication-driver.js';
-import { isLastPrimary } from './eligibility.js';
+import { isLastPrimary } from './ballot.js';
 import type { Term } from './state.js';
 import type { Step } from './step.js';
 import { endTerm, isWithinDeadline } from './term.js';
