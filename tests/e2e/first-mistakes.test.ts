@@ -127,8 +127,12 @@ test('apply fails while a corrected probe is still wrong, and succeeds once it i
   declare(site.port + 2);
   expect(await site.command('apply')).toMatchObject({
     code: 1,
-    output: expect.stringMatching(/✗ Revision 2 .*\n +But app-1 is down/),
+    output: expect.stringMatching(/✗ Revision 2 .*\n +But app-1 has failed/),
   });
+  declare(site.port + 3);
+  const { code, output } = await site.command('apply', '--json');
+  const closing = { subject: 'app-1', isClosing: true, outcome: 'failed' };
+  expect([code, JSON.parse(output)]).toMatchObject([1, { revision: 3, outcome: 'failed', steps: [closing] }]);
   declare(site.port);
   expect(await site.command('apply')).toMatchObject({ code: 0 });
 });

@@ -2,9 +2,9 @@
 import type { ClusterConfiguration, ConfigurationChange } from '@reknit/client';
 import type { Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
-import { whyUnfulfilled } from '../../host/src/agent/goals/order-goal.js';
 import { hasBegun, type OrderKind } from '../../operations/src/cluster/orders/orders.js';
 import { isInEffect } from '../../operations/src/cluster/store/change-outcome.js';
+import { whyUnfulfilled } from '../../recovery/src/deploy/goals/order-goal.js';
 import { whyNotResumed } from '../src/commands/restraints.js';
 
 const [OLD, NEW] = [10, 11];

@@ -299,7 +299,7 @@ describe.concurrent('a declaration', () => {
     site.write('hold-v2-web-1');
     site.declare({ web: site.web('v2') });
     const cancelled = site.start(...APPLY);
-    await cancelled.said(/waiting for its probes to pass, for up to 30 s: .*503/);
+    await cancelled.said(/waiting for its probes to pass: .*503.*\(at most [23]\d s more\)/);
     await cancelled.said(/to cancel: +reknit apply --cancel\n/);
     expect(await site.change('apply', '--cancel')).toMatchObject({ code: 0, outcome: 'restored' });
     expect(await cancelled.ended()).toMatchObject({ code: 1, output: expect.stringMatching(/was cancelled by .* is restored/) });

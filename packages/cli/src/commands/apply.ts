@@ -2,7 +2,7 @@
 
 import { join, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { originIn } from '@reknit/host/agent';
+import { failedClosingSteps, originIn } from '@reknit/host/agent';
 import { CHANGE, type ChangeOptions, type ChangeResult, makeChange, NoCommonRollout } from '@reknit/operations/apply';
 import { failureOfChange, followRollout, nearbyFleetFolder, readAgentConfig, refreshed, task } from '@reknit/operations/cluster';
 import { formatElapsed, invalidError, sleep } from '@reknit/operations/common';
@@ -134,11 +134,12 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
 }
 
 function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
-  const { rollout, hosts: _hosts, behind: _behind, failed: _failed, ...plan } = result;
+  const { rollout, hosts: _hosts, behind: _behind, ...plan } = result;
   const { changes, keyspaces, store, addedStore } = plan;
   const withoutRollout = flags.dryRun === true || changes.length > 0 ? 'dry-run' : 'applied';
   // A way back is always followed to its end.
-  const phase = rollout?.phase as Output<'apply'>['outcome'] | undefined;
+  const hasFailed = rollout !== undefined && failedClosingSteps(rollout).length > 0;
+  const phase = (hasFailed ? 'failed' : rollout?.phase) as Output<'apply'>['outcome'] | undefined;
   const outcome =
     phase ?? (changes.length === 0 && (keyspaces ?? store ?? addedStore) === undefined ? 'unchanged' : withoutRollout);
   const { steps = [], cancelledBy } = rollout ?? {};
@@ -149,7 +150,7 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   const terminal = terminalFor(flags);
   const result = await changeOnHost(change, flags);
   const { dataDir, rollout, hosts, behind } = result;
-  if (rollout !== undefined) showOutcome(terminal, rollout, { failed: result.failed, isVerbose: flags.verbose });
+  if (rollout !== undefined) showOutcome(terminal, rollout, { isVerbose: flags.verbose });
   if (flags.forAllFrom === undefined) printDocument(flags, result);
   else for (const host of hosts) printDocument(flags, partOf(result, host), host.host);
   const later = rollout?.onFailure === 'stop' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
@@ -160,10 +161,7 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   if (pauseMs > 0)
     terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);
   await sleep(pauseMs);
-  const failure = failureOfChange(change, result);
-  const isUntold = result.failed !== undefined && (rollout === undefined || flags.json === true);
-  if (isUntold) createTerminal(process.stderr).line(`reknit: ${failure}`);
-  return failure === undefined ? EXIT.ok : EXIT.failed;
+  return failureOfChange(change, result) === undefined ? EXIT.ok : EXIT.failed;
 }
 
 /** A step that no host has finished is listed for all, so that no failure is missing from the documents. */

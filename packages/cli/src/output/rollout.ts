@@ -1,11 +1,11 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
 
 import { awaitsHost } from '@reknit/base/codes';
-import type { Part } from '@reknit/host/agent';
 import {
   type Change,
   currentStep,
   drainedSubjects,
+  failedClosingSteps,
   isUnderWay,
   type Rollout,
   type RolloutReport,
@@ -13,6 +13,8 @@ import {
 } from '@reknit/host/agent';
 import type { PlannedRelease } from '@reknit/operations/apply';
 import { notRestarted } from '@reknit/operations/cluster';
+import { formatTimeLeft } from '@reknit/operations/common';
+import { componentOf, type Progress } from '@reknit/recovery/rollout';
 import { causeLines } from './causes.js';
 import { tell } from './events.js';
 import { plannedReleaseLines } from './releases.js';
@@ -65,10 +67,10 @@ const WORDS: Readonly<Record<Step['action'], { readonly begun: string; readonly 
 
 const OF_WRITE_CHECK = { begun: 'verifying a write', done: 'its database takes writes' };
 
-const wordsOf = ({ action, dataset }: Step): typeof OF_WRITE_CHECK =>
-  action === 'probe' && dataset !== undefined ? OF_WRITE_CHECK : WORDS[action];
-
-type Progress = Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>;
+function wordsOf({ action, dataset, isClosing }: Step): typeof OF_WRITE_CHECK {
+  if (isClosing === true) return { begun: 'checking that it runs', done: 'runs' };
+  return action === 'probe' && dataset !== undefined ? OF_WRITE_CHECK : WORDS[action];
+}
 
 /** A shorter wait is not worth a line. */
 const WAIT_SHOWN_AFTER_MS = 1500;
@@ -86,9 +88,9 @@ export function progressPrinter(
   let timer: NodeJS.Timeout | undefined;
   const say = ({ subject, isRestoring }: Step, colour: (text: string) => string, text: string): void =>
     tell(terminal, { at: Date.now(), label: isRestoring === true ? 'restore' : 'apply', colour, subject, text });
-  const sayWait = (step: Step, wait: string): void => {
+  const sayWait = (step: Step, wait: string, deadline: string): void => {
     const command = told.cancel || step.isRestoring === true ? undefined : cancelCommand();
-    say(step, paint.yellow, command === undefined ? wait : `${wait}; to cancel:  ${command}`);
+    say(step, paint.yellow, `${wait}${deadline}${command === undefined ? '' : `; to cancel:  ${command}`}`);
     told.wait = wait;
     told.cancel = true;
   };
@@ -106,7 +108,8 @@ export function progressPrinter(
       told.begun = ended.length + 1;
     }
     if (wait === undefined || wait === told.wait) return;
-    timer = setTimeout(() => sayWait(step, wait), progress.restraint === undefined ? WAIT_SHOWN_AFTER_MS : 0).unref();
+    const afterMs = progress.restraint === undefined ? WAIT_SHOWN_AFTER_MS : 0;
+    timer = setTimeout(() => sayWait(step, wait, deadlineOf(progress, afterMs)), afterMs).unref();
   };
 }
 
@@ -119,10 +122,14 @@ const hasBegun = ({ action }: Step, progress: Progress): boolean =>
 const waitOf = ({ restraint, waitingFor }: Progress): string | undefined =>
   restraint === undefined ? waitingFor && `waiting for ${waitingFor}` : `waiting: ${restraint}`;
 
+const deadlineOf = ({ waitingFor, leftMs }: Progress, agoMs = 0): string =>
+  waitingFor === undefined || leftMs === undefined ? '' : ` (${formatTimeLeft(leftMs - agoMs)})`;
+
 function outcomeOf(step: Step): string {
   const { outcome, detail, host } = step;
   const word = `${outcome === 'done' ? wordsOf(step).done : outcome}${host === undefined ? '' : ` on ${host}`}`;
-  const text = detail === undefined ? word : `${word}: ${detail}`;
+  // The end of the output tells why a closing step has failed.
+  const text = detail === undefined || (step.isClosing && outcome === 'failed') ? word : `${word}: ${detail}`;
   return step.wasKilled ? `${text}; its previous process was killed at the end of stop.grace` : text;
 }
 
@@ -151,19 +158,25 @@ function stepFailureLines(paint: Paint, { subject, rootCause, lastWords = [] }: 
   ];
 }
 
-interface Afterwards {
-  /** What does not run although the rollout is applied. */
-  readonly failed?: readonly Part[] | undefined;
-  readonly isVerbose?: boolean | undefined;
+/** The instances of a component usually fail alike, so each component is told once. */
+function closingLines(paint: Paint, failed: readonly Step[]): readonly string[] {
+  const components = [...new Set(failed.map(({ subject }) => componentOf(subject)))];
+  return components.flatMap((name) => {
+    const own = failed.filter(({ subject }) => componentOf(subject) === name);
+    const { subject, detail, rootCause, next = `reknit why ${subject}` } = own[0]!;
+    const [cause, ...rest] = failureLines(paint, { reason: detail, rootCause, next });
+    return [`But ${own.map((each) => each.subject).join(', ')} ${own.length === 1 ? 'has' : 'have'} failed: ${cause}`, ...rest];
+  });
 }
 
 export function showOutcome(
   { line, paint }: Terminal,
   rollout: Rollout,
-  { failed = [], isVerbose = false }: Afterwards = {},
+  { isVerbose = false }: { readonly isVerbose?: boolean | undefined } = {},
 ): void {
   const { revision, phase, steps = [], changes } = rollout;
-  const failures = steps.filter(({ outcome }) => outcome === 'failed');
+  const failed = failedClosingSteps(rollout);
+  const failures = steps.filter((step) => step.outcome === 'failed' && !failed.includes(step));
   if (steps.length > 0) line();
   for (const text of failures.flatMap((step) => stepFailureLines(paint, step, isVerbose))) line(text);
   const skipped = notRestarted(rollout);
@@ -176,11 +189,7 @@ export function showOutcome(
   const isRestart = steps.some(({ replaces }) => replaces !== undefined);
   const end = skipped.length === 0 ? endOf(rollout, isRestart) : `has left out ${skipped.join(', ')}.`;
   line(`  ${mark}${isRestart ? `The restart of ${changes[0]?.component}` : `Revision ${revision}`} ${end}`);
-  for (const part of failed) {
-    const [cause, ...rest] = failureLines(paint, part);
-    for (const text of [`But ${part.subject} is ${part.standing === 'running' ? 'not well' : 'down'}: ${cause}`, ...rest])
-      line(`    ${text}`);
-  }
+  for (const text of closingLines(paint, failed)) line(`    ${text}`);
   for (const sentence of drainedSentences(rollout)) line(`    ${sentence}`);
   for (const text of warningOfKills(steps.filter(({ wasKilled }) => wasKilled).map(({ subject }) => subject)))
     line(`    ${text}`);
@@ -217,7 +226,7 @@ export function rolloutSentence({ rollout, ...progress }: Partial<RolloutReport>
   if (step === undefined) return undefined;
   const doing = waitOf(progress) ?? wordsOf(step).begun;
   const what = phase === 'applying' ? 'is being applied' : 'is being undone';
-  return `revision ${revision} by ${by} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}`;
+  return `revision ${revision} by ${by} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}${deadlineOf(progress)}`;
 }
 
 export const drainedSentences = (rollout: Rollout | undefined): readonly string[] =>

@@ -31,7 +31,7 @@ export const AGENT_OUTPUTS = {
     dataDir: text(),
     outcome: oneOf(
       ['unchanged', 'dry-run', 'applied', 'restored', 'failed', 'interrupted', 'applying'],
-      'It is applying only after restart --no-wait.',
+      'It is applying only after restart --no-wait. It is failed too if the declaration is in force, but a closing step has failed.',
     ),
     cancelledBy: v.optional(text()),
     host: v.optional(text('The rollout of a fleet prints one document for each host that has answered.')),

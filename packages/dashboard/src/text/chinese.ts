@@ -255,6 +255,7 @@ export const CHINESE = {
   '{done} of {all} steps': '已完成 {done}/{all} 步',
   'Stop the rollout': '停止发布',
   'Stop the rollout?': '停止此次发布？',
+  'at most {time} more': '最多再等 {time}',
   'Waiting for {what}': '正在等待：{what}',
   Fenced: '已隔离',
   '{name} starts again when the store confirms its host': '存储确认其所在主机后，{name} 将重新启动',

@@ -5,6 +5,7 @@ import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Badge, Card, Notice } from '../parts/basics.js';
 import { CauseDetails, CauseSummary } from '../parts/cause.js';
+import { duration } from '../text/format.js';
 import { type Look, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
 
@@ -48,6 +49,10 @@ export function Rollout(): JSX.Element | null {
               {action} <strong>{subject}</strong>
               <p class="muted">
                 {index === current && view.waitingFor ? t('Waiting for {what}', { what: view.waitingFor }) : detail}
+                {index === current &&
+                  view.waitingFor &&
+                  view.leftMs !== undefined &&
+                  ` · ${t('at most {time} more', { time: duration(view.leftMs) })}`}
               </p>
               {rootCause && <CauseSummary {...rootCause} />}
               {rootCause && <CauseDetails {...rootCause} />}

@@ -110,6 +110,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       journal: specification,
       rules: COMPONENT_RULES,
       driver: processDriver,
+      isInFleet: config.gossip !== undefined,
       reconfigure: replication.reload,
       async findObstacle(next: Declaration, preview): Promise<string | undefined> {
         const present = specification.declaration;

@@ -1,12 +1,22 @@
 export type { PageSpec } from '@reknit/config';
 export { type BackupSettings, isInS3 } from '@reknit/config';
 export {
+  advanceGoal,
   type Change,
   currentStep,
+  describeWait,
   drainedSubjects,
+  failedClosingSteps,
+  type Goal,
   inheritedFrom,
+  isChanging,
   isUnderWay,
+  newGoal,
+  type OrderAction,
+  orderGoal,
+  type Part,
   type Rollout,
+  type RunAim,
   type Step,
 } from '@reknit/recovery/rollout';
 export { lastResortOf } from '@reknit/store';
@@ -59,10 +69,6 @@ export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdr
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { withdrawnIn } from './desired/withdrawn.js';
-export { advanceGoal } from './goals/advance.js';
-export { type Goal, newGoal, type OrderAction, type Part, type RunAim } from './goals/goal.js';
-export { orderGoal } from './goals/order-goal.js';
-export { describeWait } from './goals/run-goal.js';
 export { whyFencingFails } from './guards/fencing-proof.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';

@@ -2,7 +2,7 @@
 import { isLoopback } from '@reknit/config';
 import { type ProcessDriver, subjectsOf } from '@reknit/drivers';
 import type { MoveOptions } from '@reknit/recovery';
-import { isUnderWay, pauseOf } from '@reknit/recovery/rollout';
+import { isChanging, pauseOf } from '@reknit/recovery/rollout';
 import type { AgentConfig } from './agent-config.js';
 import type { Specification } from './desired/specification.js';
 
@@ -19,7 +19,7 @@ export function moveOptionsOf(config: AgentConfig, specification: Specification,
     specification.declaration.components.find((each) => subjectsOf(each).includes(subject));
   return {
     neighbours: () => neighboursIn(config),
-    isChanging: () => isUnderWay(specification.record.rollout),
+    isChanging: () => isChanging(specification.record.rollout),
     pauseMsOf: (subject) => {
       const component = componentOf(subject);
       return component === undefined ? 0 : pauseOf(component, component.ports[0]);

@@ -34,3 +34,6 @@ export function formatBytes(bytes: number): string {
 
 export const plural = (count: number, one: string, many: string = `${one}s`): string =>
   `${formatCount(count)} ${count === 1 ? one : many}`;
+
+/** Words the deadline of a goal. */
+export const formatTimeLeft = (ms: number): string => `at most ${formatElapsed(Math.max(1, Math.ceil(ms / 1000)) * 1000)} more`;

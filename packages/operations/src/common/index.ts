@@ -1,6 +1,6 @@
 export { callOnce } from './call-once.js';
 export { orElse, textOf, writtenSize } from './files.js';
-export { clockTime, dateTime, formatBytes, formatCount, formatElapsed, plural } from './format.js';
+export { clockTime, dateTime, formatBytes, formatCount, formatElapsed, formatTimeLeft, plural } from './format.js';
 export {
   hasCode,
   invalidError,

@@ -43,7 +43,7 @@ export class Overviews {
     const conditions = deriveConditions(evidence);
     const problems = problemsAmong(conditions);
     const status = engine.status();
-    const { rollout, restraint, waitingFor } = specification.report;
+    const { rollout, restraint, waitingFor, leftMs } = specification.report;
     const onsets = problems.map(({ id }) => evidence.now - (engine.lastingMs(id) ?? Number.NaN));
     const [open, leader] = await Promise.all([this.#incidents.open(status.open), this.#findLeader(problems.length === 0)]);
     const warnings = warningsOf(status);
@@ -57,7 +57,7 @@ export class Overviews {
       hosts: hostViews(evidence.hosts, status.subjects, leader),
       open,
       pauses: status.pauses,
-      rollout: rollout && { rollout, restraint, waitingFor },
+      rollout: rollout && { rollout, restraint, waitingFor, leftMs },
       warnings: [...warnings.map(textOf), ...warningsAmong(conditions)],
       coded: { warnings: warnings.map(codeAndValues) },
     };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Decision, HELD_FOR_MS, reconcile, type StepView } from '../../src/deploy/rollout/reconcile.js';
+import { type Decision, HELD_FOR_MS, reconcile, type StepView, timeLeft } from '../../src/deploy/rollout/reconcile.js';
 import type { Step } from '../../src/deploy/rollout/record.js';
 
 const VERIFIED: StepView = {
@@ -76,4 +76,15 @@ it.each(['finished', 'halted', 'starting'] as const)('a job that is %s is not ru
 it('the way back leaves a kept copy as it is', () => {
   const step: Step = { action: 'restart', subject: 'db-2', isRestoring: true };
   expect(reconcile(step, { ...VERIFIED, isOutdated: true, ...KEPT })).toMatchObject(SKIPPED);
+});
+
+it.each<[string, Partial<StepView>, number | undefined]>([
+  ['a start', { state: 'starting', ageMs: 1000 }, 59_000],
+  ['probes that fail', { ...bad(1), failingMs: 4000, ageMs: 9000 }, 26_000],
+  ['an instance that is held back', { state: 'held', ageMs: 4000 }, 6000],
+  ['a replica that is being copied', joining(false), 6 * 3_600_000],
+  ['a replica that fails to join', joining(true), 30_000],
+  ['a pause', { restraint: 'paused' }, undefined],
+])('a step names the deadline of %s', (_name, view, leftMs) => {
+  expect(timeLeft({ action: 'start', subject: 'web-1' }, { ...VERIFIED, ...view })).toBe(leftMs);
 });

@@ -43,6 +43,7 @@ export class Specification implements RolloutJournal {
   readonly #dataDir: string;
   readonly #followers: Set<() => void> = new Set();
   #progress: Progress = {};
+  #publishedAt = 0;
   #releases: readonly Release[] = [];
   #sequence = 1;
   readonly #sourcePath: string | undefined;
@@ -71,7 +72,9 @@ export class Specification implements RolloutJournal {
   get report(): RolloutReport {
     const { revision, rollout, fleet } = this.record;
     const ofFleet = rollout?.isOfFleet === true ? undefined : fleet?.rollout;
-    return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(ofFleet && { ofFleet }), ...this.#progress };
+    const { leftMs, ...progress } = this.#progress;
+    const left = leftMs === undefined ? {} : { leftMs: Math.max(0, Math.round(leftMs + this.#publishedAt - this.#clock.now())) };
+    return { sequence: this.#sequence, revision, ...(rollout && { rollout }), ...(ofFleet && { ofFleet }), ...progress, ...left };
   }
 
   /** The releases that this host runs, and those of the components that run only on others. */
@@ -157,6 +160,7 @@ export class Specification implements RolloutJournal {
   publish(record: RolloutRecord<Declaration>, progress: Progress): void {
     this.record = record;
     this.#progress = progress;
+    this.#publishedAt = this.#clock.now();
     this.#sequence++;
     for (const follower of this.#followers) follower();
     this.#followers.clear();

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
 import { isFront, type ProcessComponent } from '@reknit/drivers';
-import type { Declaration } from '@reknit/host/agent';
+import { type Declaration, isUnderWay } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import * as v from 'valibot';
 import { plural } from '../../common/format.js';
@@ -29,6 +29,7 @@ import { warningsOfFailedJobs } from './failed-jobs.js';
 import { refuseOtherCluster, requireSameFleet } from './fixed-settings.js';
 import { portsFor } from './more-ports.js';
 import { rollBack } from './rollback.js';
+import { failureOfChange } from './rollout-client.js';
 import { refuseUndoneJob } from './undone-job.js';
 
 export { type ChangeOptions, type ChangePlan, type ChangeResult, refuseHalted } from './change.js';
@@ -116,7 +117,10 @@ export async function applyReadFile(read: NamedFile, deployment: Deployment, opt
       ...(keyspaces.length > 0 && { keyspaces }),
     };
   };
-  return await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
+  const result = await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
+  const isApplied = result.rollout === undefined || (!isUnderWay(result.rollout) && !failureOfChange({ kind: 'apply' }, result));
+  if (!dryRun && isApplied) await addition?.awaitDatabases();
+  return result;
 }
 
 export async function checkBackupAndPages(

@@ -1,11 +1,10 @@
 // The path of every change: preview it on its hosts, refuse or warn, begin the rollout, and follow that to its end.
 
 import { subjectsOf } from '@reknit/drivers';
-import { type ApplyAnswer, newGoal, type Part, type Rollout } from '@reknit/host/agent';
+import type { ApplyAnswer, Rollout } from '@reknit/host/agent';
 import { isGivenUp } from '@reknit/recovery';
 import type { FleetRequest } from '@reknit/recovery/rollout';
 import { OperationError } from '../../common/operation-error.js';
-import { followGoal } from '../agent/follow-goal.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { fileWarnings } from '../checks/file-warnings.js';
 import { unenforcedLimits } from '../checks/unenforced-limits.js';
@@ -45,12 +44,7 @@ export type ChangePlan = Pick<ApplyAnswer, 'revision' | 'changes'> & {
 };
 
 /** The rollout is absent if there was nothing to do, and after a dry run. */
-export type ChangeResult = ChangePlan &
-  Pick<Answer, 'hosts' | 'behind'> & {
-    readonly rollout: Rollout | undefined;
-    /** The changed instances that do not run although the change is applied. */
-    readonly failed?: readonly Part[];
-  };
+export type ChangeResult = ChangePlan & Pick<Answer, 'hosts' | 'behind'> & { readonly rollout: Rollout | undefined };
 
 interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>, 'kind' | 'by' | 'dryRun'> {
   readonly warnings?: readonly string[];
@@ -74,27 +68,7 @@ export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOption
   if (rollout === undefined && !dryRun) for (const { components } of shares) refuseHalted(components, subjects);
   if (rollout === undefined && !dryRun && wanted.readsLinks) await refuseFailedRelease(dataDir);
   options.onPlanned?.({ dataDir, revision, changes, ...prepared }, changes.length === 0 ? [] : risks);
-  const result = { ...(await follow(hosts, begun, options)), ...prepared };
-  const isApplied = !dryRun && options.wait !== false && (result.rollout?.phase ?? 'applied') === 'applied';
-  const failed = isApplied && hosts.config.gossip === undefined ? await failedAfter(result, componentsIn(shares)) : [];
-  return failed.length === 0 ? result : { ...result, failed };
-}
-
-/**
- * A rollout has no step for an instance that only gets another probe while it is down, and passes over one that is held back. It also
- * checks the writes only of a database that took some before. In a fleet these may depend on hosts that are changed later.
- */
-async function failedAfter(
-  { dataDir, changes, addedStore }: ChangePlan,
-  components: Running['components'],
-): Promise<readonly Part[]> {
-  const isChanged = ({ name, replication }: Running['components'][number]): boolean =>
-    (addedStore !== undefined && replication !== undefined) ||
-    changes.some(({ component, causes }) => component === name && causes.join() !== 'digest');
-  const subjects = components.filter(isChanged).flatMap(subjectsOf);
-  if (subjects.length === 0) return [];
-  const { parts } = await followGoal(dataDir, 'the change', newGoal({ kind: 'up', subjects }));
-  return parts.filter(({ state }) => state === 'failed');
+  return { ...(await follow(hosts, begun, options)), ...prepared };
 }
 
 export async function follow({ dataDir, ask }: Hosts, begun: Answer, options: ChangeOptions): Promise<ChangeResult> {

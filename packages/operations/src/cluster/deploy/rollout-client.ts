@@ -1,6 +1,6 @@
-import { type AgentConnection, isUnderWay, type Part, type Rollout, type RolloutReport } from '@reknit/host/agent';
+import { type AgentConnection, failedClosingSteps, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
 import type { HealthCondition } from '@reknit/recovery';
-import type { FleetAnswer } from '@reknit/recovery/rollout';
+import type { FleetAnswer, Progress } from '@reknit/recovery/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { follow } from '../agent/follow.js';
@@ -8,13 +8,13 @@ import type { Site } from '../agent/site.js';
 import { warningsOfCallers } from './failing-callers.js';
 
 export interface RolloutCallbacks {
-  readonly onProgress?: (rollout: Rollout, progress: Pick<RolloutReport, 'restraint' | 'waitingFor' | 'isPausing'>) => void;
+  readonly onProgress?: (rollout: Rollout, progress: Progress) => void;
   readonly onAgentLost?: () => void;
   /** Gets a warning for each caller that has begun to fail during a rollout that succeeds. */
   readonly onFailingCaller?: (warning: string) => void;
 }
 
-type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined; readonly failed?: readonly Part[] };
+type Outcome = Pick<FleetAnswer, 'behind'> & { readonly rollout: Rollout | undefined };
 
 export const isApplied = ({ phase }: Rollout): boolean => phase === 'applied';
 
@@ -28,12 +28,11 @@ export const isCancelled = ({ phase, steps = [] }: Rollout): boolean =>
   phase === 'restored' || (phase === 'failed' && steps.every(({ outcome }) => outcome !== 'failed'));
 
 /** Returns undefined if a change has succeeded on all its hosts, or is under way on all. */
-export function failureOfChange(
-  { kind }: { readonly kind: string },
-  { rollout, behind: [away], failed: [down] = [] }: Outcome,
-): string | undefined {
+export function failureOfChange({ kind }: { readonly kind: string }, { rollout, behind: [away] }: Outcome): string | undefined {
   if (rollout && !isUnderWay(rollout) && !(kind === 'cancel' ? isCancelled : isApplied)(rollout)) return describeEnd(rollout);
-  if (down !== undefined) return `the change is applied, but ${down.subject} has failed: ${down.reason}; see  ${down.next}`;
+  const [down] = rollout === undefined ? [] : failedClosingSteps(rollout);
+  if (down !== undefined)
+    return `the change is applied, but ${down.subject} has failed: ${down.detail}; see  ${down.next ?? `reknit why ${down.subject}`}`;
   if (away !== undefined) return `host ${away.host} is left out: ${away.reason}; see  reknit status`;
   const skipped = rollout && notRestarted(rollout)[0];
   return skipped && `${skipped} was not restarted; see  reknit why ${skipped}`;

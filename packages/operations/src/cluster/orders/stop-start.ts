@@ -1,5 +1,5 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
-import { type AgentStatus, isUnderWay, newGoal } from '@reknit/host/agent';
+import { type AgentStatus, isChanging, newGoal } from '@reknit/host/agent';
 import { describeRootCause, standingOf } from '@reknit/recovery';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { askAgent, instancesNamed } from '../agent/agent-request.js';
@@ -41,7 +41,7 @@ export function stopInstances(
   return askAgent(endpoints, target, async (agent) => {
     const { subjects, declaration: { rollout } = {} } = await agent.status();
     // A removal waits for a job that is running, and names this command to end it.
-    if (isUnderWay(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
+    if (isChanging(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
       throw new OperationError(`${target} is part of a rollout`, 'wait for it, or end it with  reknit apply --cancel');
     const stop = async (each: Subject): Promise<InstanceOutcome> => {
       const [name, state] = [each.subject, standingOf(each)];

@@ -20,6 +20,7 @@ import {
 import { type EngineEvent, type Incident, isGivenUp, type MoveStep } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
+import { formatTimeLeft } from '../../common/format.js';
 import { OperationError } from '../../common/operation-error.js';
 import { poll, sleep } from '../../common/sleep.js';
 import { type AgentSettings, configuredComponents, configuredSecret, writeAgentConfig } from '../agent/agent-config.js';
@@ -291,7 +292,7 @@ export class SupervisedCluster {
     const remind = reminder(tell);
     const told = new Set<string>();
     const goal = await this.#follow(newGoal({ kind: 'up', isNew: reportsOutcome, obstacles: this.#obstacles }), (now) => {
-      const { state, reason, parts } = now;
+      const { state, reason, parts, leftMs } = now;
       const isHopeless = ({ subject, givenUp }: Part): boolean =>
         givenUp === 'for good' || (givenUp !== undefined && !this.#everReady.has(subject));
       if (parts.length > 0 && parts.every(isHopeless)) throw new NothingStarts(now);
@@ -299,7 +300,7 @@ export class SupervisedCluster {
         told.add(part.subject);
         tellFailure(`${failureOf(part).message}.${part.givenUp === 'until a retry' ? ' It will be retried.' : ''}`);
       }
-      if (state === 'pending') remind(`still waiting for ${reason}`);
+      if (state === 'pending') remind(`still waiting for ${reason}, ${formatTimeLeft(leftMs)}`);
     });
     const rest = describeRest(goal);
     if (rest !== undefined) tellFailure(rest);

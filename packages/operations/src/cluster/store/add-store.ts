@@ -2,7 +2,7 @@
 // so it is replaced. The layout is written first and marked, so that the same `apply` finishes what an interrupted one has left.
 
 import { storageFlagsOf } from '@reknit/config';
-import type { ProcessComponent } from '@reknit/drivers';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { newGoal } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { invalidError, OperationError } from '../../common/operation-error.js';
@@ -35,6 +35,8 @@ export interface StoreAddition {
   readonly kind: 'private' | 'cluster';
   /** Resolves once every member serves. @throws OperationError */
   carryOut(by: string): Promise<void>;
+  /** Resolves once the databases that have waited for a store take writes. @throws OperationError */
+  awaitDatabases(): Promise<void>;
 }
 
 /** Returns the layout that the file asks for, or undefined if the running agent has it. @throws OperationError */
@@ -91,6 +93,13 @@ export async function prepareStoreAddition(
       await awaitMembers(dataDir, wanted);
       const { isBeingAdded: _, ...added } = wanted;
       updateLayout(dataDir, added);
+    },
+    async awaitDatabases() {
+      const subjects = components.filter(({ replication }) => replication !== undefined).flatMap(subjectsOf);
+      const { parts } = await followGoal(dataDir, 'the first write', newGoal({ kind: 'up', subjects }));
+      const failed = parts.find(({ state }) => state === 'failed');
+      if (failed !== undefined)
+        throw new OperationError(`the store is added, but ${failed.subject} has failed: ${failed.reason}`, `see  ${failed.next}`);
     },
   };
 }

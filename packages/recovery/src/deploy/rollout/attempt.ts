@@ -6,7 +6,7 @@ import type { Incident } from '../../model/incident.js';
 import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
-import { describeWait, HELD_FOR_MS, reconcile, type StepView } from './reconcile.js';
+import { describeWait, HELD_FOR_MS, reconcile, type StepView, timeLeft } from './reconcile.js';
 import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
 import { restraintOn } from './restraint.js';
@@ -29,6 +29,8 @@ export type Next =
   | { readonly finished: Step }
   /** The guard holds the step back. */
   | Held;
+
+export type StepAttempt = Pick<Attempt, keyof Attempt>;
 
 export interface AttemptContext extends TrafficContext {
   /**
@@ -53,6 +55,7 @@ function whyNotStopped(view: RolloutView, step: Step, isLastCopy: SubjectStatus[
 export class Attempt {
   /** What the step waits for, in words. */
   waitingFor: string | undefined;
+  leftMs: Millis | undefined;
   isPausing: true | undefined;
   readonly #step: Step;
   readonly #context: AttemptContext;
@@ -98,6 +101,7 @@ export class Attempt {
     const facts = this.#stepView(view, this.#seen);
     const decision = reconcile(this.#step, facts);
     this.waitingFor = describeWait(this.#step, facts);
+    this.leftMs = timeLeft(this.#step, facts);
     this.isPausing = undefined;
     switch (decision.kind) {
       case 'wait': {
@@ -333,7 +337,7 @@ export class Attempt {
     this.#proof ??= new WriteProof(dataset, { since: view.now, withinMs });
     const verdict = this.#proof.judge(view.now, own);
     if (verdict === 'proven') return undefined;
-    this.waitingFor = 'its database to take a write';
+    [this.waitingFor, this.leftMs] = ['its database to take a write', this.#proof.timeLeft(view.now)];
     if (verdict === 'pending') return wait(LOOK_EVERY_MS.instance);
     this.#fail(view, verdict.failure, []);
     return this.look(view);

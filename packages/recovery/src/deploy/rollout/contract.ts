@@ -83,6 +83,8 @@ export interface RolloutView {
   /** The soak time for components that declare none. */
   readonly soakMs: Millis;
   readonly rules: ComponentRules;
+  /** This host is one of several. */
+  readonly isInFleet?: boolean | undefined;
   status(): EngineStatus;
   instances(): InstanceFacts;
   /** Only the controller's view has this. Its status and its instances are those of all hosts. */
@@ -150,9 +152,14 @@ export interface Progress {
   readonly restraint?: string | undefined;
   /** What the step waits for otherwise. It completes the words "waiting for". */
   readonly waitingFor?: string | undefined;
+  /** Its deadline, as the time from now after which it ends unless something moves on. */
+  readonly leftMs?: Millis | undefined;
   /** It waits for the pause after another instance, and has not touched its own yet. */
   readonly isPausing?: true | undefined;
 }
+
+/** A deadline that moves by less than this is no news. */
+export const DEADLINE_STEP_MS: Millis = 5000;
 
 /** A command with its result. */
 export type Answered<Kind extends Command['kind'] = Command['kind']> = {

@@ -68,6 +68,8 @@ export interface RolloutOptions {
   readonly rules: ComponentRules;
   /** The soak time for components that declare none. */
   readonly soakMs: Millis;
+  /** This host is one of several. */
+  readonly isInFleet?: boolean | undefined;
   /** The driver of the components; the first call may make it. */
   driver(): RolloutDriver;
   /** Gives a running database its declared settings. If it rejects or needs a restart, the instance keeps its present ones. */
@@ -214,10 +216,10 @@ export class RolloutExecutor {
   }
 
   #send(input: Input): void {
-    const { runtime, engine, rules, soakMs, driver, onStep, onEffect } = this.#options;
+    const { runtime, engine, rules, soakMs, isInFleet, driver, onStep, onEffect } = this.#options;
     let known: EngineStatus | undefined;
     const status = (): EngineStatus => (known ??= engine.status());
-    const effects = this.#machine.step(input, { now: runtime.clock.now(), soakMs, rules, status, instances: driver });
+    const effects = this.#machine.step(input, { now: runtime.clock.now(), soakMs, rules, isInFleet, status, instances: driver });
     onStep?.(input, effects);
     for (const effect of effects) {
       this.#carryOut(effect);

@@ -1,4 +1,8 @@
 export { componentOf } from '../../model/subject.js';
+export { advanceGoal } from '../goals/advance.js';
+export { type Goal, type GoalFacts, newGoal, type OrderAction, type Part, type RunAim } from '../goals/goal.js';
+export { orderGoal } from '../goals/order-goal.js';
+export { describeWait } from '../goals/run-goal.js';
 export type {
   ChangedField,
   Component,
@@ -23,12 +27,15 @@ export {
   currentStep,
   drainedSubjects,
   type FleetRecord,
+  failedClosingSteps,
   filesChangedBy,
   inheritedFrom,
+  isChanging,
   isUnderWay,
   leavingSubjects,
   NO_STAMP,
   numberOf,
+  outdatedIn,
   type Rollout,
   type RolloutPhase,
   type RolloutRecord,

@@ -30,12 +30,17 @@ export function withAwaitedFirst(rollout: Rollout, awaited: readonly string[]): 
 
 export type Hold = { readonly kind: 'finish'; readonly step: Step } | { readonly kind: 'wait'; readonly progress: Progress };
 
+export const pause = (waitingFor: string, leftMs: Millis): Hold => ({
+  kind: 'wait',
+  progress: { waitingFor, leftMs, isPausing: true },
+});
+
 export function holdBack(rollout: Rollout, awaited: readonly string[], waitedMs: Millis): Hold {
   const step = currentStep(rollout)!;
   const cause = `it is the last instance of ${componentOf(step.subject)} that serves`;
   const isCancelled = rollout.phase === 'applying' && rollout.cancelledBy !== undefined;
   if (waitedMs < MOVED_WITHIN_MS && !isCancelled)
-    return { kind: 'wait', progress: { waitingFor: `${awaited.join(' or ')} to serve, because ${cause}`, isPausing: true } };
+    return pause(`${awaited.join(' or ')} to serve, because ${cause}`, MOVED_WITHIN_MS - waitedMs);
   const detail = `it was left running, because ${cause}; see  reknit why ${awaited[0]} , or accept an outage by stopping the others first`;
   return { kind: 'finish', step: { ...step, outcome: isCancelled ? 'skipped' : 'failed', detail } };
 }

@@ -14,8 +14,10 @@
 // In a fleet the work is split. The controller's machine sees all hosts: it plans, records the outcomes and chooses the way back, but
 // attempts nothing. The machine of each host follows that record, and attempts a step when it is told to.
 import { type Millis, unreachable } from '@reknit/base';
-import { Attempt, type Next } from './attempt.js';
+import { Attempt, type Next, type StepAttempt } from './attempt.js';
+import { ClosingAttempt, planClosingSteps } from './closing-steps.js';
 import type { Answered, ApplyRequest, Command, Effect, FleetInput, Input, Progress, Response, RolloutView } from './contract.js';
+import { DEADLINE_STEP_MS } from './contract.js';
 import { isSame } from './difference.js';
 import { follow, leftBehind } from './fleet/follow.js';
 import { componentsInEffect } from './in-effect.js';
@@ -66,7 +68,8 @@ export class RolloutMachine {
   readonly #backAt: Map<string, Millis> = new Map();
   readonly #readyAt: Map<string, Millis> = new Map();
   #record: RolloutRecord;
-  #attempt: Attempt | undefined;
+  #attempt: StepAttempt | undefined;
+  #closing: ClosingAttempt | undefined;
   #awaited: { readonly id: number; readonly command: Command } | undefined;
   /** The outcome of this host's attempt at the fleet's current step, until the controller has recorded it. */
   #finished: Step | undefined;
@@ -74,6 +77,8 @@ export class RolloutMachine {
   /** The components that the driver was last told, as JSON, with their revision. */
   #declared: string | undefined;
   #progress: Progress = {};
+  /** The deadline in the progress that was last published. */
+  #endsAt: Millis = 0;
   #hasEnded = false;
   #failedUndrains = 0;
   /** Whether the present attempt has had to kill its instance. */
@@ -158,7 +163,7 @@ export class RolloutMachine {
     const isSameStep = positionIn(before) === positionIn(this.#record) && before.declaration === this.#record.declaration;
     if (isSameStep) return [journal, this.#publish()];
     this.#dropAttempt();
-    if (before.rollout?.revision !== this.#rollout.revision) this.#readyAt.clear();
+    if (before.rollout?.revision !== this.#rollout.revision) this.#forgetRollout();
     return [journal, this.#publish(), ...this.#startStep(view)];
   }
 
@@ -251,7 +256,7 @@ export class RolloutMachine {
     }
     this.#dropAttempt();
     this.#record = answer.record;
-    this.#readyAt.clear();
+    this.#forgetRollout();
     return [this.#publish(), { kind: 'respond', response: answer.answer }, ...this.#startStep(view)];
   }
 
@@ -281,17 +286,28 @@ export class RolloutMachine {
     const rollout = this.#rollout;
     const step = currentStep(rollout);
     const end = rollout.phase === 'restoring' ? 'restored' : rollout.cancelledBy === undefined ? 'applied' : 'failed';
-    if (step === undefined) return [...this.#finish(rollout, end), ...this.#undrainLate(view)];
-    this.#attempt = new Attempt(step, { ...this.#record, rollout, readyAt: this.#readyAt, backAt: this.#backAt }, view);
-    return this.#follow(view, this.#attempt.look(view));
+    if (step !== undefined) {
+      this.#attempt = this.#attemptAt(view, step);
+      return this.#follow(view, this.#attempt.look(view));
+    }
+    const closing = planClosingSteps(view, this.#record);
+    if (closing.length === 0) return [...this.#finish(rollout, end), ...this.#undrainLate(view)];
+    return [...this.#journal({ ...rollout, steps: [...(rollout.steps ?? []), ...closing] }), ...this.#startStep(view)];
+  }
+
+  #attemptAt(view: RolloutView, step: Step): StepAttempt {
+    if (step.isClosing !== true)
+      return new Attempt(step, { ...this.#record, rollout: this.#rollout, readyAt: this.#readyAt, backAt: this.#backAt }, view);
+    this.#closing ??= new ClosingAttempt(view, () => this.#record);
+    return this.#closing;
   }
 
   #follow(view: RolloutView, next: Next): readonly Effect[] {
     if ('finished' in next) return this.#endAttempt(view, { ...next.finished, ...(this.#hasKilled && { wasKilled: true }) });
     if ('awaited' in next) return this.#holdBack(view, next.awaited, next.waitedMs);
     if (next.command.kind === 'guard') return [this.#send(next.command)];
-    const progress = { restraint: next.restraint, waitingFor: this.#attempt?.waitingFor, isPausing: this.#attempt?.isPausing };
-    return this.#proceed(progress, next.command);
+    const { waitingFor, leftMs, isPausing } = this.#attempt ?? {};
+    return this.#proceed(view, { restraint: next.restraint, waitingFor, leftMs, isPausing }, next.command);
   }
 
   #holdBack(view: RolloutView, awaited: readonly string[], waitedMs: Millis): readonly Effect[] {
@@ -301,11 +317,14 @@ export class RolloutMachine {
       return [...this.#journal(reordered), ...this.#attemptStep(view)];
     }
     const hold = holdBack(this.#rollout, awaited, waitedMs);
-    return hold.kind === 'finish' ? this.#endAttempt(view, hold.step) : this.#proceed(hold.progress, ASK_GUARD_AGAIN);
+    return hold.kind === 'finish' ? this.#endAttempt(view, hold.step) : this.#proceed(view, hold.progress, ASK_GUARD_AGAIN);
   }
 
-  #proceed(progress: Progress, command: Command): readonly Effect[] {
-    const isNews = progress.restraint !== this.#progress.restraint || progress.waitingFor !== this.#progress.waitingFor;
+  #proceed({ now }: RolloutView, progress: Progress, command: Command): readonly Effect[] {
+    const { restraint, waitingFor, leftMs } = progress;
+    const hasMoved = waitingFor !== undefined && leftMs !== undefined && Math.abs(now + leftMs - this.#endsAt) > DEADLINE_STEP_MS;
+    const isNews = restraint !== this.#progress.restraint || waitingFor !== this.#progress.waitingFor || hasMoved;
+    if (isNews) this.#endsAt = now + (leftMs ?? 0);
     this.#progress = progress;
     return [...(isNews ? [this.#publish()] : []), this.#send(command)];
   }
@@ -332,7 +351,8 @@ export class RolloutMachine {
     const text = `revision ${rollout.revision}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
     const log: Effect = { kind: 'log', level: outcome === 'failed' ? 'warn' : 'info', text, subject };
     this.#dropAttempt();
-    if (outcome !== 'failed') return [log, ...this.#journal(rollout), ...this.#startStep(view)];
+    const goesOn = outcome !== 'failed' || (step.isClosing === true && rollout.cancelledBy === undefined);
+    if (goesOn) return [log, ...this.#journal(rollout), ...this.#startStep(view)];
     const previous = this.#wayBack(view);
     if (previous === undefined) return [log, ...this.#finish(rollout, 'failed'), ...this.#undrainLate(view)];
     const past = (rollout.steps ?? []).filter((each) => each.outcome !== undefined);
@@ -403,6 +423,11 @@ export class RolloutMachine {
   #send(command: Command): Effect {
     this.#awaited = { id: ++this.#lastId, command };
     return { kind: 'command', ...this.#awaited };
+  }
+
+  #forgetRollout(): void {
+    this.#readyAt.clear();
+    this.#closing = undefined;
   }
 
   #dropAttempt(): void {

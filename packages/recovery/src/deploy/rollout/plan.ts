@@ -10,6 +10,7 @@ import {
   currentStep,
   inheritedFrom,
   isUnderWay,
+  openSteps,
   processToReplace,
   type Rollout,
   type RolloutRecord,
@@ -171,7 +172,7 @@ export function admit(
 ): Response {
   const { revision, rollout: latest } = record;
   const active = isUnderWay(latest) ? latest : undefined;
-  const leftOver = active?.steps?.filter(({ outcome }) => outcome === undefined);
+  const leftOver = openSteps(active);
   const inherited = inheritedFrom(latest, declaration.components, view.rules);
   const remains = { leftOver, ...inherited, sparesJobs: isRollback({ by, code }) };
   const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, remains);

@@ -203,6 +203,23 @@ function finishOnceListed({ action, isRestoring }: Step, { unlisted, precedesRem
 const whyFailing = ({ state, probes, reason }: StepView): string =>
   state === 'living' && probes.kind === 'bad' ? probes.detail : (reason ?? 'no answer yet');
 
+/** Returns the time after which the step ends if nothing changes. Only the engine limits a stop, and nothing limits a pause. */
+export function timeLeft(step: Step, view: StepView): Millis | undefined {
+  const { ageMs, limitMs, failAfterMs, failingMs, unlisted } = view;
+  const limits = [
+    ...[HELD_FOR_MS, FIRST_WRITE_WITHIN_MS, JOIN_WITHIN_MS, failAfterMs, limitMs].map((ms) => ms - ageMs),
+    failAfterMs - (failingMs ?? 0),
+    Math.max(failAfterMs, LISTED_WITHIN_MS) - (unlisted?.forMs ?? 0),
+  ];
+  const after = (ms: Millis): StepView => ({
+    ...view,
+    ageMs: ageMs + ms,
+    failingMs: failingMs === undefined ? undefined : failingMs + ms,
+    unlisted: unlisted && { ...unlisted, forMs: unlisted.forMs + ms },
+  });
+  return limits.sort((a, b) => a - b).find((ms) => ms >= 0 && reconcile(step, after(ms + 1)).kind === 'finish');
+}
+
 /** Completes the words "waiting for". The text changes only when the cause does. */
 export function describeWait(step: Step, view: StepView): string | undefined {
   if (view.restraint !== undefined) return undefined;
@@ -218,7 +235,7 @@ function describeOwnWait(step: Step, view: StepView): string | undefined {
   if (state === 'held' || state === 'parked') return `its start, which is held back: ${reason}`;
   if (isOutdated && !isOrdered) return undefined;
   if (view.isJob) return 'the job to finish';
-  if (view.failingMs !== undefined) return `its probes to pass, for up to ${seconds(view.failAfterMs)}: ${whyFailing(view)}`;
+  if (view.failingMs !== undefined) return `its probes to pass: ${whyFailing(view)}`;
   if (state !== 'living') return `it to be ready${reason === undefined ? '' : `: ${reason}`}`;
   if (awaitsDatabase(step, view)) return 'its database to take a write';
   if (view.hasSoaked && view.unlisted !== undefined) return `the proxies to use it: ${view.unlisted.text}`;

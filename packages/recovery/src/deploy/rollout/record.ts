@@ -72,6 +72,8 @@ export interface Step {
   readonly handsOver?: true;
   /** The step ends with a verified write on this dataset. A `probe` that has one does nothing else. */
   readonly dataset?: string;
+  /** Such a `probe` only finds out whether a changed instance runs in the end. Its failure leaves the declaration in force. */
+  readonly isClosing?: true;
   /** It leads back to the previous declaration. */
   readonly isRestoring?: true;
   /** This is absent while the step is under way or still to come. */
@@ -81,6 +83,8 @@ export interface Step {
   /** The program's last output, without secrets, if the step failed. */
   readonly lastWords?: readonly string[];
   readonly rootCause?: RootCause;
+  /** The command that leads on after a closing step has failed. */
+  readonly next?: string;
   /** The step has ended while the instance was drained, and it has not been undrained since. */
   readonly isDrained?: true;
   /** The process that it stopped had not exited at the end of its grace, and was killed. */
@@ -125,6 +129,30 @@ export const isUnderWay = (rollout: Rollout | undefined): boolean =>
   rollout?.phase === 'applying' || rollout?.phase === 'restoring';
 
 export const currentStep = ({ steps = [] }: Rollout): Step | undefined => steps.find(({ outcome }) => outcome === undefined);
+
+/** Returns the steps that have yet to change something. */
+export const openSteps = (rollout: Rollout | undefined): readonly Step[] =>
+  isUnderWay(rollout) ? (rollout?.steps ?? []).filter(({ outcome, isClosing }) => outcome === undefined && !isClosing) : [];
+
+/** Its closing steps change nothing, so nothing has to wait for them. */
+export const isChanging = (rollout: Rollout | undefined): boolean =>
+  rollout !== undefined && isUnderWay(rollout) && currentStep(rollout)?.isClosing !== true;
+
+/** Returns the steps of the changed instances that do not run, although the declaration is in force. */
+export const failedClosingSteps = ({ phase, steps = [] }: Rollout): readonly Step[] =>
+  phase === 'applied' ? steps.filter(({ outcome }) => outcome === 'failed') : [];
+
+/** Returns the instances that a rollout of this host alone has yet to restart. */
+export const outdatedIn = ({
+  rollout,
+  restraint,
+}: {
+  readonly rollout?: Rollout | undefined;
+  readonly restraint?: string | undefined;
+} = {}): readonly string[] =>
+  rollout?.isOfFleet === true || restraint !== undefined
+    ? []
+    : openSteps(rollout).flatMap(({ subject, action }) => (action === 'restart' ? subject : []));
 
 export const numberOf = (subject: string): number => Number(subject.slice(subject.lastIndexOf('-') + 1));
 

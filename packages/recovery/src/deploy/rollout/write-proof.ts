@@ -93,6 +93,10 @@ export class WriteProof {
     this.#withinMs = withinMs;
   }
 
+  timeLeft(now: Millis): Millis {
+    return this.#since + this.#withinMs - now;
+  }
+
   judge(now: Millis, status: SubjectStatus): 'proven' | 'pending' | { readonly failure: string } {
     const { dataset, isVerified, verifiedAt } = status.writes ?? {};
     const ageMs = now - this.#since;

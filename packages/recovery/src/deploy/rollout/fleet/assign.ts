@@ -3,7 +3,7 @@
 import type { Millis } from '@reknit/base';
 import { componentOf } from '../../../model/subject.js';
 import type { Component } from '../components.js';
-import { type Hold, MOVED_WITHIN_MS } from '../last-serving.js';
+import { type Hold, MOVED_WITHIN_MS, pause } from '../last-serving.js';
 import { HELD_FOR_MS } from '../reconcile.js';
 import { compareStamps, type FleetRecord, isRemoval, type Step } from '../record.js';
 import type { HostSurvey } from './protocol.js';
@@ -43,6 +43,8 @@ export function assign(step: Step, question: Question): Assignment {
   const owner = ownerOf(concerned, subject);
   if (owner === undefined) return withoutOwner(step, component, question);
   if (!following.includes(owner)) return leaveOut(step, component, `host ${owner.host} does not run this revision`);
+  if (step.isClosing && !owner.takesClosingSteps)
+    return finish(step, 'skipped', `the agent of ${owner.host} is too old to judge it`);
   return { kind: 'attempt', host: owner.host };
 }
 
@@ -53,7 +55,7 @@ function withoutOwner(step: Step, component: Component | undefined, { hosts, isC
   const held = seen.flatMap(({ heldBy = [] }) => heldBy)[0];
   const limitMs = held !== undefined ? HELD_FOR_MS : isMovable(component) ? MOVED_WITHIN_MS : AGENT_BACK_WITHIN_MS;
   const cause = held ?? (seen[0]?.reason === undefined ? 'its host does not answer' : `it ${seen[0].reason}`);
-  if (waitedMs < limitMs) return { kind: 'wait', progress: { waitingFor: `a host that runs it: ${cause}`, isPausing: true } };
+  if (waitedMs < limitMs) return pause(`a host that runs it: ${cause}`, limitMs - waitedMs);
   // No host is down and no operator holds it back, so the declaration is why it runs nowhere.
   if (isComplete && held === undefined && step.isRestoring !== true) return finish(step, 'failed', `no host takes it: ${cause}`);
   return leaveOut(step, component, cause);

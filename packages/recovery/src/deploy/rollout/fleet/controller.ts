@@ -15,6 +15,7 @@ import type { StoreClient } from '../../../model/store-client.js';
 import type { DeclarationReport } from '../../../report/health/evidence.js';
 import type { ComponentRules, Declaration, Share } from '../components.js';
 import type { Progress } from '../contract.js';
+import { DEADLINE_STEP_MS } from '../contract.js';
 import { isSame } from '../difference.js';
 import { holdBack, standInsFor, withAwaitedFirst } from '../last-serving.js';
 import {
@@ -352,7 +353,8 @@ export class FleetController {
   /** Lets `status` and a watching command on any host say what the step waits for. Nothing waits for these calls. */
   #tell(progress: Progress, source?: string): void {
     const order = { kind: 'progress', stamp: this.#record!.stamp, progress } as const;
-    const text = JSON.stringify(order);
+    const endsAt = (progress.leftMs ?? Number.NaN) + this.#options.runtime.clock.now();
+    const text = JSON.stringify([order.stamp, { ...progress, leftMs: Math.round(endsAt / DEADLINE_STEP_MS) }]);
     for (const { name, isHeard } of this.#options.hosts()) {
       const last = this.#told.get(name);
       if (!isHeard || name === source || last?.text === text) continue;

@@ -85,6 +85,7 @@ export class FleetFollower {
       drift: driver().drift(target.components),
       restraints: { pauses, modes, ...(killSwitch && { killSwitch }) },
       drained: rollout === undefined ? [] : drainedSubjects(rollout),
+      takesClosingSteps: true,
     };
   }
 
@@ -122,7 +123,7 @@ export class FleetFollower {
       const timer = clock.after(WATCH_MS, resolve);
       void journal.reportAfter(after).then(() => resolve(timer.cancel()));
     });
-    const { sequence, restraint, waitingFor, isPausing } = journal.report;
-    return { sequence, isAttempting: rollouts.standing().isAttempting, progress: { restraint, waitingFor, isPausing } };
+    const { sequence, restraint, waitingFor, leftMs, isPausing } = journal.report;
+    return { sequence, isAttempting: rollouts.standing().isAttempting, progress: { restraint, waitingFor, leftMs, isPausing } };
   }
 }

@@ -93,4 +93,6 @@ export interface HostSurvey extends Omit<MachineStanding, 'hasEnded'> {
   readonly subjects: readonly SubjectStatus[];
   readonly restraints: Restraints;
   readonly drained: readonly string[];
+  /** An older agent would try the probes of an instance that is down for ten minutes. */
+  readonly takesClosingSteps?: true;
 }

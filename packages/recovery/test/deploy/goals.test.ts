@@ -1,6 +1,6 @@
 // The verdicts on goals, from facts that are written out.
 import { expect, test } from 'vitest';
-import { advanceGoal, newGoal, orderGoal } from '../../src/agent/index.js';
+import { advanceGoal, newGoal, orderGoal } from '../../src/deploy/rollout/index.js';
 
 const component = (name, more = {}) => ({ name, detect: [{ kind: 'probe' }], stop: {}, policy: {}, ...more });
 const instance = (subject, state, more = {}) => ({ subject, state, restarts: 0, process: { pid: 7 }, ...more });

@@ -3,12 +3,11 @@
 import { attempt, type Millis } from '@reknit/base';
 import { readLastLine } from '@reknit/drivers';
 import type { EngineStatus } from '@reknit/recovery';
+import { advanceGoal, type Goal, type GoalFacts, outdatedIn } from '@reknit/recovery/rollout';
 import { sleep } from '@reknit/runtime';
 import * as v from 'valibot';
-import { type AgentParts, query } from '../commands/entry.js';
-import { list, number, oneOf } from '../commands/fields.js';
-import { advanceGoal } from './advance.js';
-import { type Goal, type GoalFacts, outdatedIn } from './goal.js';
+import { type AgentParts, query } from './entry.js';
+import { list, number, oneOf } from './fields.js';
 
 const LOOK_EVERY_MS: Millis = 50;
 const ANSWER_WITHIN_MS: Millis = 2000;

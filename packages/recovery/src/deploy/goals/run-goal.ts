@@ -1,11 +1,14 @@
 // Advances the goal that some subjects run, and that the store serves through those of them that are members.
 import type { Millis } from '@reknit/base';
-import { componentOf, formatSeconds, isGivenUp, isRunning, type SubjectStatus, standingOf } from '@reknit/recovery';
+import { formatSeconds } from '../../model/format.js';
+import { componentOf } from '../../model/subject.js';
+import { isGivenUp, isRunning, standingOf } from '../../report/standing.js';
+import type { SubjectStatus } from '../../report/status.js';
 import type { Goal, GoalFacts, Part, RunAim } from './goal.js';
 import { judgeSubject, limitOf, type SubjectVerdict } from './subject-verdict.js';
 
 /** The engine looks at what it holds back every 2 s. A host of a fleet also waits for the others, which are started separately. */
-const PATIENCE_MS = { alone: 5000, inFleet: 10_000 };
+export const PATIENCE_MS: Readonly<Record<'alone' | 'inFleet', Millis>> = { alone: 5000, inFleet: 10_000 };
 const STORE_WITHIN_MS: Millis = 60_000;
 const NO_LEADER = 'the store has no leader: it needs a majority of its members, and all of them at its first start';
 

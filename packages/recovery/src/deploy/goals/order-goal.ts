@@ -2,7 +2,10 @@
 // when the order failed and the engine, or somebody else, brought it back in another way.
 import type { Millis } from '@reknit/base';
 import { type MessageCode, means } from '@reknit/base/codes';
-import { componentOf, formatSeconds, type Incident, isClosed, standingOf } from '@reknit/recovery';
+import { formatSeconds } from '../../model/format.js';
+import { type Incident, isClosed } from '../../model/incident.js';
+import { componentOf } from '../../model/subject.js';
+import { standingOf } from '../../report/standing.js';
 import { type Goal, type GoalFacts, newGoal, type OrderAction, type OrderAim, type Verdict } from './goal.js';
 import { awaitingApproval, limitOf } from './subject-verdict.js';
 
@@ -56,7 +59,7 @@ function limitFor(action: OrderAction, subject: string, { status, components }: 
   const own = status.subjects.find((each) => each.subject === subject);
   if (own === undefined || (action !== 'restart' && action !== 'reload')) return COPY_WITHIN_MS;
   const component = components.find(({ name }) => name === componentOf(subject));
-  return limitOf({ own, aim: { kind: 'up' }, component }) + (component?.stop.graceMs ?? 0) + SPARE_MS;
+  return limitOf({ own, aim: { kind: 'up' }, component }) + (component?.stop?.graceMs ?? 0) + SPARE_MS;
 }
 
 function judgeIncident(aim: OrderAim, incident: Incident, { status }: GoalFacts): Verdict {

@@ -1,14 +1,15 @@
-// The goal of an order: what has to be true once `up`, `start`, `restart`, `approve` or the like is done.
+// The goal of an order: what has to be true once `up`, `start`, `restart`, `approve` or a change is done.
 //
 // The agent judges it, and a command only shows it. The command hands the last record back with each question, so the next agent can go
 // on with it, and no clock of another host counts.
 
 import type { Millis } from '@reknit/base';
-import type { ProcessComponent } from '@reknit/drivers';
-import type { EngineStatus, Incident, RootCause, Standing } from '@reknit/recovery';
-import { isUnderWay } from '@reknit/recovery/rollout';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { RolloutReport } from '../desired/specification.js';
+import type { Policy } from '../../model/actions.js';
+import type { Incident } from '../../model/incident.js';
+import type { RootCause } from '../../model/root-cause.js';
+import type { Standing } from '../../report/standing.js';
+import type { EngineStatus } from '../../report/status.js';
 
 export type OrderAction = Exclude<NonNullable<Incident['request']>['action'], 'switchover'> | 'approve';
 
@@ -73,10 +74,21 @@ export interface Goal extends Verdict {
   readonly incident?: Incident | undefined;
 }
 
+/** What a goal reads of a component's declaration. */
+export interface GoalComponent {
+  readonly name: string;
+  readonly policy: Policy;
+  readonly replication?: unknown;
+  readonly observe?: unknown;
+  readonly detect?: readonly { readonly kind: string }[];
+  readonly hooks?: { readonly 'before-start'?: { readonly timeoutMs?: Millis | undefined } | undefined } | undefined;
+  readonly stop?: { readonly graceMs?: Millis | undefined };
+}
+
 /** All that a goal is judged by. */
 export interface GoalFacts {
   readonly status: EngineStatus;
-  readonly components: readonly ProcessComponent[];
+  readonly components: readonly GoalComponent[];
   readonly members: readonly string[];
   readonly isInFleet: boolean;
   /** The instances that a rollout of this host alone has yet to restart. */
@@ -101,10 +113,3 @@ export const newGoal = (aim: Goal['aim'], incident?: Incident): Goal => ({
   parts: [],
   incident,
 });
-
-export const outdatedIn = ({ rollout, restraint }: Partial<RolloutReport> = {}): readonly string[] =>
-  rollout === undefined || !isUnderWay(rollout) || rollout.isOfFleet === true || restraint !== undefined
-    ? []
-    : (rollout.steps ?? []).flatMap(({ subject, action, outcome }) =>
-        action === 'restart' && outcome === undefined ? subject : [],
-      );

@@ -1,8 +1,9 @@
 // Judges whether one subject runs as it is meant to. This is the only place that reads a supervisor's state for a command's outcome.
 import { type Millis, ownValue } from '@reknit/base';
-import type { ProcessComponent } from '@reknit/drivers';
-import { componentOf, type Incident, isPlannedChange, type SubjectStatus } from '@reknit/recovery';
-import type { GoalFacts, RunAim, Verdict } from './goal.js';
+import { type Incident, isPlannedChange } from '../../model/incident.js';
+import { componentOf } from '../../model/subject.js';
+import type { SubjectStatus } from '../../report/status.js';
+import type { GoalComponent, GoalFacts, RunAim, Verdict } from './goal.js';
 
 export interface SubjectVerdict extends Verdict {
   /** It is pending, but nothing on this host is at work on it. */
@@ -16,7 +17,7 @@ export interface Judged {
   readonly aim: RunAim;
   readonly facts: GoalFacts;
   /** This is undefined for a member. */
-  readonly component: ProcessComponent | undefined;
+  readonly component: GoalComponent | undefined;
   readonly readyForMs: Millis;
   /** The engine has paged for it since the goal was set. */
   readonly isNewlyEscalated: boolean;
@@ -152,5 +153,5 @@ const reasonIn = (incident: Incident | undefined): string | undefined =>
   incident !== undefined && 'reason' in incident.phase ? incident.phase.reason : undefined;
 
 /** The driver of a database has its own probe. */
-const isUnprobed = ({ detect, replication }: ProcessComponent): boolean =>
+const isUnprobed = ({ detect = [], replication }: GoalComponent): boolean =>
   replication === undefined && detect.every(({ kind }) => kind !== 'probe');
