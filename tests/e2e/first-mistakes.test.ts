@@ -1,6 +1,7 @@
 // Ordinary first mistakes in one of three components. `up -d` ends by itself, fails, and says in a few lines what is wrong.
 import { describe, expect } from 'vitest';
 import { type ApplySite, test } from '../support/apply-site.js';
+import { COMMAND_PACE } from '../support/reknit-command.js';
 
 const LINES_MAX = 15;
 const NODE = process.execPath;
@@ -169,4 +170,8 @@ test.runIf(process.geteuid?.() === 0)('a database that cannot run as root fails 
   const { code, output } = await site.command('up', '-d', '-f', 'reknit.yaml');
   expect([code, output]).toEqual([1, expect.stringMatching(/✗ db +down: .*add {2}user: postgres/)]);
   expect(output).not.toContain('still waiting');
+  // The cause stays in view during the pause before the next attempt.
+  await expect
+    .poll(async () => (await site.command('why')).output, { ...COMMAND_PACE, timeout: 60_000 })
+    .toMatch(/tried again.*user: postgres/);
 });

@@ -38,6 +38,7 @@ export const DATABASES = {
   'failover.replica-unfit': '{reason}',
   'failover.restrained': '{reason}',
 
+  'promotion.retried': 'it will be tried again, because {reason}',
   'promotion.awaits-candidate': 'it waits for a better candidate',
   'promotion.awaits-data': 'it waits for {name} to load its data',
   'promotion.awaits-host': 'it waits up to 30 s for {name}, which does not report and may have later writes',

@@ -38,6 +38,7 @@ export const DATABASES = {
   'failover.replica-unfit': '{reason}',
   'failover.restrained': '{reason}',
 
+  'promotion.retried': '稍后会重试，因为 {reason}',
   'promotion.awaits-candidate': '正在等待更合适的候选者',
   'promotion.awaits-data': '正在等待 {name} 加载数据',
   'promotion.awaits-host': '最多等待 {name} 30 秒：它没有报告，可能有更新的写入',

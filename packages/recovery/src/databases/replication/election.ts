@@ -177,11 +177,17 @@ export function elect(step: Step, record: RoleRecord, current: Observation): Wor
   const waitMs = delayOf(step, record, ranking, own);
   if (objection === undefined && now - since >= waitMs && now >= yieldToFullerCopy(step, record, own, heard))
     return take(step, own, current, failover);
-  if (objection === undefined) return say('promotion.awaits-candidate');
+  if (objection === undefined) return describeDelay(step);
   // The last primary is never restrained, so the turn of a restrained candidate does not hold it back.
   if (ranking[0] !== own || now - since < Math.max(waitMs, ASK_OPERATOR_AFTER_MS)) return objection;
   return takeIfApproved(step, own, current, { ...failover, detail: textOf(objection) });
 }
+
+/** The pause after a failed promotion must not hide its cause. */
+const describeDelay = ({ self: { failedTerms, ended } }: Step): Wording =>
+  failedTerms > 0 && ended !== undefined
+    ? say('promotion.retried', { reason: ended.resignation.text })
+    : say('promotion.awaits-candidate');
 
 /** A primary that has reloaded its files may have lost writes, so it must not get round a pause or an approval that holds a replica. */
 const leavesToRunningCopy = (own: Verdict, [best]: readonly Verdict[]): boolean =>
