@@ -5,7 +5,6 @@
 // The failure of such a step does not lead back to the previous declaration, because the change need not be its cause, and may be a part
 // of its cure.
 import type { Millis } from '@reknit/base';
-import { componentOf } from '../../model/subject.js';
 import { isWell, type SubjectStatus } from '../../report/status.js';
 import { type Goal, type GoalFacts, newGoal, type Part, type RunAim } from '../goals/goal.js';
 import { advanceRun, PATIENCE_MS } from '../goals/run-goal.js';
@@ -25,7 +24,8 @@ export function planClosingSteps(view: RolloutView, { declaration, rollout }: Ro
   const isChanged = ({ name, policy }: Component): boolean =>
     policy.oneShot !== true && rollout.changes.some(({ component, causes }) => component === name && causes.join() !== 'digest');
   return declaration.components.filter(isChanged).flatMap((component) => {
-    const instances = view.status().subjects.filter(({ subject }) => componentOf(subject) === component.name);
+    const declared = view.rules.subjectsOf(component);
+    const instances = view.status().subjects.filter(({ subject }) => declared.includes(subject));
     const lacksWrite =
       component.replication !== undefined &&
       !dependsOnOtherHosts(view, rollout) &&
