@@ -104,7 +104,7 @@ const TABLE = {
   'packages/operations/src/machines': 'cli/certs cli/init',
   'packages/operations/src/restore': 'tests/e2e/backup-raft tests/e2e/restore',
   'packages/operations/src/trust': 'tests/e2e/trust',
-  'packages/operations/src/upgrade': 'cli/upgrade tests/e2e/one-machine tests/e2e/upgrade-settings',
+  'packages/operations/src/upgrade': 'cli/upgrade operations/upgrade-one-machine tests/e2e/one-machine tests/e2e/upgrade-settings',
 
   'packages/outbound/src': 'tests/e2e/http-proxy',
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
 import { startBalancer } from '../src/proxy/balancer.js';
 import { listPathOf, overwrite, receiptPathOf } from '../src/proxy/instance-list.js';
@@ -26,7 +26,8 @@ async function startProxy() {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-balancer-'));
   const path = listPathOf(directory, 'web-proxy');
   const [port = 0, closedPort] = await freePorts(2);
-  const stop = await startBalancer({ component: 'web', address: '127.0.0.1', port }, path, () => undefined);
+  const lines: string[] = [];
+  const stop = await startBalancer({ component: 'web', address: '127.0.0.1', port }, path, (line) => void lines.push(line));
   const clients: Socket[] = [];
   onTestFinished(() => {
     stop();
@@ -46,7 +47,7 @@ async function startProxy() {
       clients.push(client.once('data', (data) => resolve(`${data}`)).once('close', () => resolve('closed')));
     });
   const greetings = async (count: number) => (await Promise.all(Array.from({ length: count }, greeting))).sort();
-  return { path, clients, receipt, list, greeting, greetings, refusing: `127.0.0.1:${closedPort}` };
+  return { path, lines, clients, receipt, list, greeting, greetings, refusing: `127.0.0.1:${closedPort}` };
 }
 
 test('connections go to the ready instances in turn, and past one that refuses them', async () => {
@@ -65,6 +66,27 @@ test('a connection waits for a ready instance, although a failing one would acce
   await once(clients[0]!, 'connect');
   await list([await instance('ready')]);
   expect(await waiting).toBe('ready');
+});
+
+test('failing instances get connections only after half the hold time without a ready one', async () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const { list, greeting, lines } = await startProxy();
+  const [ready, failing] = [await instance('ready'), await instance('failing')];
+  /** The time is part of the list, so the receipt proves that the balancer has decided at that time. */
+  const routeAt = async (time: number, ...readyOnes: string[]): Promise<string | undefined> => {
+    now.mockReturnValue(time);
+    await list(readyOnes, { failing: [failing], holdMs: 300_000, time });
+    return lines.at(-1);
+  };
+  expect(await routeAt(0)).toMatch(/new connections wait/);
+  const waiting = greeting();
+  expect(await routeAt(149_999)).toMatch(/new connections wait/);
+  expect(await routeAt(150_000)).toMatch(/go to the failing ones/);
+  expect(await waiting).toBe('failing');
+  await routeAt(200_000, ready);
+  expect(await greeting()).toBe('ready');
+  expect(await routeAt(400_000)).toMatch(/new connections wait/);
 });
 
 test('the wait has an end, and failing instances are better than none', async () => {

@@ -1,0 +1,49 @@
+// The restarts of the members of one machine. Its agent is new already, and each restart ends as the test says.
+import { join } from 'node:path';
+import { afterEach, expect, test, vi } from 'vitest';
+import { scratchDirectory } from '../../../../tests/support/scratch.js';
+import { scriptedAgent } from '../../../cli/test/scripted-agent.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/deployment/layout.js';
+import { giveOrder } from '../../src/cluster/orders/orders.js';
+import { upgradeMachine } from '../../src/upgrade/one-machine.js';
+import type { Host } from '../../src/upgrade/order.js';
+import { rollUpgrade } from '../../src/upgrade/roll.js';
+import { healedIncident } from '../support.js';
+
+vi.mock('../../src/cluster/orders/orders.js', () => ({ giveOrder: vi.fn() }));
+vi.mock('../../src/upgrade/roll.js', () => ({ rollUpgrade: vi.fn(), TIMEOUT_MS: 1000 }));
+vi.mock('../../src/upgrade/replace-agent.js', () => ({ isCurrent: () => true }));
+afterEach(() => void vi.unstubAllEnvs());
+
+const [OLD, NEW] = [{ knows: 1 }, { knows: 2 }];
+const member = (name: string, ...leads: string[]) => ({ name, id: 0n, endpoint: '', votes: true, version: OLD, leads });
+const HOST: Host = { name: 'here', address: '', agentLevels: [], members: [member('n1', 'default'), member('n2'), member('n3')] };
+
+/** @param lost the member that does not come back */
+async function upgrade(lost?: string) {
+  const dataDir = join(scratchDirectory(), 'run');
+  await scriptedAgent(dataDir, { layout: planLayout({ ...LAYOUT_DEFAULTS, nodes: 3 }, 'cluster') });
+  const restarted: string[] = [];
+  vi.mocked(giveOrder).mockImplementation(async (_kind, name) => {
+    restarted.push(name);
+    return { ok: name !== lost, incident: healedIncident() };
+  });
+  vi.mocked(rollUpgrade).mockImplementation(async ({ changeOnlyHost }) => {
+    await changeOnlyHost!(HOST, NEW);
+    return { direction: 'forward', snapshot: null, changed: [HOST.name], remaining: [] };
+  });
+  const outcome = await upgradeMachine(dataDir, { release: '9.9.9', onStep: () => undefined }).catch((error: unknown) => error);
+  return { restarted, outcome };
+}
+
+test('an upgrade restarts every member, and the leader last', async () => {
+  expect(await upgrade()).toMatchObject({ restarted: ['n2', 'n3', 'n1'], outcome: { changed: ['here'] } });
+});
+
+test.each([
+  ['n2', ['n2']],
+  ['n1', ['n2', 'n3', 'n1']],
+])('an upgrade fails and restarts no further member when %s does not come back', async (lost, restarted) => {
+  const message = `${lost} has not come back, so no further member is changed; see  reknit incident ${healedIncident().id}`;
+  expect(await upgrade(lost)).toMatchObject({ restarted, outcome: { code: 'failed', message } });
+});
