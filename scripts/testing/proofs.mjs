@@ -69,7 +69,6 @@ const TABLE = {
   'packages/host/src/agent/channels': 'tests/e2e/pages tests/peers/alertmanager',
   'packages/host/src/agent/dashboard': 'tests/e2e/dashboard-fleet',
   'packages/host/src/agent/desired': 'tests/slow/edits tests/slow/fleet-rollout tests/slow/rollback tests/slow/withdrawn',
-  'packages/host/src/agent/goals': 'tests/e2e/orders tests/slow/interrupted-commands',
   'packages/host/src/agent/gossip': 'host/agent/gossip/agents host/agent/gossip/gossip',
   'packages/host/src/agent/observe': 'host/agent/observe/traces tests/peers/prometheus',
   'packages/host/src/agent/remote': 'tests/e2e/dashboard-fleet tests/slow/remote-jobs',
@@ -104,7 +103,8 @@ const TABLE = {
   'packages/operations/src/machines': 'cli/certs cli/init',
   'packages/operations/src/restore': 'tests/e2e/backup-raft tests/e2e/restore',
   'packages/operations/src/trust': 'tests/e2e/trust',
-  'packages/operations/src/upgrade': 'cli/upgrade operations/upgrade-one-machine tests/e2e/one-machine tests/e2e/upgrade-settings',
+  'packages/operations/src/upgrade':
+    'cli/upgrade operations/upgrade-one-machine tests/e2e/one-machine tests/e2e/upgrade-settings',
 
   'packages/outbound/src': 'tests/e2e/http-proxy',
 
@@ -124,7 +124,8 @@ const TABLE = {
   'packages/recovery/src/fleet':
     'recovery/engine/stalls recovery/fleet/controller recovery/fleet/relocation tests/slow/planned-moves tests/slow/stop-guard',
   'packages/recovery/src/fleet/upstreams': 'tests/slow/upstreams',
-  'packages/recovery/src/report': 'recovery/report/one-account recovery/report/pages tests/slow/truth-virtual',
+  'packages/recovery/src/report':
+    'recovery/report/one-account recovery/report/pages tests/slow/truth-regressions tests/slow/truth-virtual',
   'packages/recovery/src/state': 'recovery/engine/agent-death recovery/fleet/controller recovery/state/journal',
 
   'packages/runtime/src': 'runtime/node/disk runtime/node/tls runtime/simulated/crash simulator/cluster/first-seeds',

@@ -3,7 +3,7 @@ import { stopInstances } from '@reknit/operations/stop-start';
 import { expect, test } from 'vitest';
 import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
-import { drawPlan, planOf } from '../truth/plan.js';
+import { planOf } from '../truth/plan.js';
 import { OPERATIONS, type Round } from '../truth/rounds.js';
 import { runVirtual, withNonsense } from '../truth/virtual/index.js';
 import { VirtualWorld } from '../truth/virtual/virtual-world.js';
@@ -78,20 +78,9 @@ test('a rollout succeeds on the other hosts while one is lost, and that one take
   expect(history.samples.at(-1)!.versions).toMatchObject({ 'web-1': 'v2', 'web-2': 'v2', 'web-3': 'v2' });
 });
 
-// Seed 12 has a rehearsal, 85 starts two hosts that have not heard the third yet, and 128 swaps the place before a verification.
-test.each([12, 85, 128])('the walk of seed %i is reported truly', async (seed) => {
-  const { statuses } = await expectTruth(drawWalk(seed, 150_000, 'faults only'));
+test('a drawn walk is reported truly', async () => {
+  const { statuses } = await expectTruth(drawWalk(85, 150_000, 'faults only'));
   expect(statuses.length).toBeGreaterThan(9);
-});
-
-test.each([
-  [247, 'an outage is paged once, although the plans that have reported it change'],
-  [277, 'a rollout spares the last instance that serves, beside one that has just begun to hang'],
-  [306, 'a repaired member starts again after its host is lost during the verification'],
-  [310, 'a keyspace is not called down on the word of a member that is just back from a cut'],
-  [375, 'a full member is not called ok while its agent is away'],
-])('seed %i: %s', async (seed) => {
-  await expectTruth(drawPlan(seed, 100_000, 'virtual'));
 });
 
 test('a rollout spares the last replica of a database that has no primary and has lost a host', async () => {

@@ -5,6 +5,7 @@ import {
   BackupError,
   backupNow,
   fingerprintOf,
+  inKnownPlace,
   type Keys,
   markVerified,
   prune,
@@ -134,6 +135,22 @@ test.each([
   mount(original);
   for (const writer of [first, second]) await confirmed(writer);
   expect((await bench.restore()).revision).toBe(load.revision);
+});
+
+test('a verification that meets a swapped place reports the place, and not what it finds missing there', async () => {
+  const bench = await Bench.start();
+  const [{ storage }, memory] = [bench, volatileMemory()];
+  const writer = await bench.begin({ memory });
+  await confirmed(writer);
+  await writer.stop();
+  const missing = new BackupError('damaged', 'The snapshot is missing.');
+  const verify = (meanwhile: () => void) =>
+    inKnownPlace({ storage, memory, signal: new AbortController().signal }, () => {
+      meanwhile();
+      return Promise.reject(missing);
+    });
+  await expect(verify(() => undefined)).rejects.toBe(missing);
+  await expect(verify(() => storage.files.clear())).rejects.toMatchObject({ fault: 'other-place' });
 });
 
 test('a running backup goes on in an emptied place once that is declared the new one', async () => {

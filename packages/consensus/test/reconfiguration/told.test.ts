@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ControlMessage, Entry, EpochEnd, NodeId } from '../../src/index.js';
 import type { Envelope, EpochSandbox } from '../support/epoch-sandbox.js';
-import { stageOf } from '../support/epoch-script.js';
+import { joinStage, stageOf } from '../support/epoch-script.js';
+import { HEARTBEAT_INTERVAL } from '../support/sandbox.js';
 import { ledEpoch, n1, n2, n3 } from '../support/three-voters.js';
 
 const NEXT = stageOf(2, ['zab', n1, n2, n3]);
@@ -83,4 +84,47 @@ describe('whoever is told that the stage has ended', () => {
     tell(world, n3, fetch);
     expect(said(world, n3, n1)).toMatchObject([{ kind: 'decided', end, entries: [{ index: 2 }, { index: 3 }] }]);
   });
+});
+
+it('a member applies the entries that it has fetched, and not those in its log that they replace', () => {
+  const world = ledEpoch();
+  world.propose(n1, ['lost', 'lost too', 'lost as well']);
+  world.storeAll(n1);
+  for (const id of [n2, n3]) world.link(n1, id).length = 0;
+  world.crash(n1);
+  for (let beat = 0; beat < 100 && world.leaders().length === 0; beat++) {
+    for (const id of [n2, n3]) world.tick(id, HEARTBEAT_INTERVAL);
+    world.stabilize();
+  }
+  world.stopUnprepared(world.leaders()[0]!.id, NEXT);
+  world.stabilize();
+  world.start(n1);
+  const end = { epoch: 1 as never, index: world.invariants.ends.get(1 as never)!, next: NEXT };
+  const entries = ofTheEnd(world).entries.slice(0, end.index);
+  expect(world.member(n1).log.roundAt(end.index)).toBeLessThan(entries.at(-1)!.round);
+  world.step(n1, { kind: 'control', from: n2, message: { kind: 'decided', end, entries } });
+  expect(handOver(world, n1)).toBe('ended');
+  // The sandbox compares each entry that is applied with the decided one.
+  world.storeAll(n1);
+  expect(world.member(n1).delivered).toBe(end.index);
+});
+
+it('a learner that has missed the hand-over asks for it, although it still knows a leader', () => {
+  const [world, learner] = [ledEpoch(), 'n4' as NodeId];
+  joinStage(world, learner, n1);
+  world.tick(n1, HEARTBEAT_INTERVAL);
+  world.stabilize();
+  // The sandbox drops what is sent to a member without a replica.
+  const { replica } = world.member(learner);
+  world.member(learner).replica = undefined;
+  world.stopUnprepared(n1, NEXT);
+  world.stabilize();
+  world.member(learner).replica = replica;
+  expect(replica!.status()).toMatchObject({ epoch: 1, leader: n1 });
+  expect(world.member(n1).log.stage).toEqual(NEXT);
+  for (let beat = 0; beat < 100; beat++) {
+    world.tick(learner, HEARTBEAT_INTERVAL);
+    world.stabilize();
+  }
+  expect(handOver(world, learner)).toBe('retired');
 });

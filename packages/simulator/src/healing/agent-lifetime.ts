@@ -1,15 +1,28 @@
 // This class tracks one process of an agent. After a kill, its code may still be waiting behind a promise, so everything that
 // has an effect asks `mayAct` first. The agent dies just before its last effect.
+
+interface Death {
+  readonly atEffect: number;
+  readonly afterEvent?: RegExp;
+}
+
 export class AgentLifetime {
   #alive = true;
   #effects = 0;
-  readonly #diesAt: number;
+  /** The number of the first effect that does not happen, counted from 1. */
+  #diesAt: number;
+  readonly #death: Death;
   readonly #onEnd: () => void;
 
-  /** @param diesAt The number of the first effect that does not happen, counted from 1. */
-  constructor(diesAt: number, onEnd: () => void) {
-    this.#diesAt = diesAt;
+  constructor(death: Death, onEnd: () => void) {
+    this.#diesAt = death.afterEvent === undefined ? death.atEffect : Number.POSITIVE_INFINITY;
+    this.#death = death;
     this.#onEnd = onEnd;
+  }
+
+  onEvent(text: string): void {
+    const { afterEvent, atEffect } = this.#death;
+    if (afterEvent?.test(text)) this.#diesAt = Math.min(this.#diesAt, this.#effects + atEffect);
   }
 
   get alive(): boolean {

@@ -82,7 +82,7 @@ export class HealingCluster {
   /** Returns a transport for a client that is never killed. */
   transport(of: string): Transport {
     const { world, supervisedMembers, onActivity } = this;
-    const life = new AgentLifetime(Number.POSITIVE_INFINITY, () => undefined);
+    const life = new AgentLifetime({ atEffect: Number.POSITIVE_INFINITY }, () => undefined);
     return clientTransport({ world, prng: world.prng(of), supervisedMembers, life, onActivity });
   }
 

@@ -37,8 +37,10 @@ export interface SimulatedAgentOptions {
 
 /** The planned death of an agent, and its restart. */
 export interface PlannedDeath {
-  /** The number of the first effect that does not happen, counted from 1 since the agent's start. */
+  /** The number of the first effect that does not happen, counted from 1 since the agent's start, or since `afterEvent`. */
   readonly atEffect: number;
+  /** It matches the text of one of the agent's events. The death then keeps its place when earlier effects are added. */
+  readonly afterEvent?: RegExp;
   /** The agent is never restarted if this is undefined. */
   readonly againAfter: Millis | undefined;
 }
@@ -95,7 +97,7 @@ export class SimulatedAgent {
     const remotes = elsewhere.map(({ name, member }) => member.machine.spawn(this.#remoteProgramOn(name), []));
     const process = machine.spawn(this.name, []);
     const all = [process, ...remotes];
-    this.#life = new AgentLifetime(doom.atEffect, () => {
+    this.#life = new AgentLifetime(doom, () => {
       for (const each of all) each.end({ code: undefined, signal: 'SIGKILL' }, 'ended');
       if (doom.againAfter !== undefined) world.after(doom.againAfter, () => this.start());
     });
@@ -151,7 +153,11 @@ export class SimulatedAgent {
       otherEndpoints,
       settings,
       // Events that the code of a dead agent still reports are dropped.
-      onEvent: (event) => life.alive && onEvent(event, this.name),
+      onEvent: (event) => {
+        if (!life.alive) return;
+        life.onEvent(event.text);
+        onEvent(event, this.name);
+      },
     });
     this.#engine = engine;
     void start();

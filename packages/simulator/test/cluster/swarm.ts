@@ -3,7 +3,6 @@
 import { describeReport, runSimulation, WORKLOAD_KINDS } from '@reknit/simulator';
 import { describe, expect, it } from 'vitest';
 import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
-import { REGRESSIONS } from './regressions.js';
 
 type Protocol = 'raft' | 'paxos' | 'zab';
 
@@ -55,11 +54,6 @@ export function swarm(protocol: Protocol): void {
       expect(traces[0]!.join('\n')).toBe(traces[1]!.join('\n'));
       expect(run({ seed }).digest).toBe(reports[0]!.digest);
       expect(run({ seed: seed + 1 }).digest).not.toBe(reports[0]!.digest);
-    });
-
-    it.each(REGRESSIONS.filter((one) => one.protocol === protocol))('seed $seed breaks no rule any more: $why', ({ seed }) => {
-      const report = run({ seed });
-      expect(report.violations, describeReport(report).join('\n')).toEqual([]);
     });
 
     it(

@@ -60,6 +60,16 @@ describeOverProtocols('a member that was left behind', () => {
     expect(callsOf(cluster, laggard).range({ key: bytes('key99') }).value!.count).toBe(1);
   });
 
+  it('has told its replica of the snapshot by the time that its log begins there', () => {
+    const { cluster, laggard } = leftBehind(1);
+    laggard.machine.disk.slowFactor = 50;
+    laggard.start();
+    cluster.until(() => (laggard.member.group('default')?.log.base.index ?? 0) > 20, 'its log begins at the snapshot');
+    expect(laggard.group.status.commit).toBeGreaterThanOrEqual(laggard.group.log.base.index);
+    cluster.until(() => laggard.ready && caughtUp(cluster), 'caught up');
+    expect(laggard.failures).toEqual([]);
+  });
+
   it('may crash or be killed at any moment of it', () => {
     for (let at = 0; at < 24; at++) {
       const { cluster, laggard } = leftBehind(at, 60);

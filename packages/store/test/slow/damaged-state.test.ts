@@ -167,3 +167,31 @@ it.each(['this version', 'version 0.1'])('A changed digit in a genesis.json of %
   victim.start();
   expect(victim.failures.join()).toMatch(/genesis.json is damaged: .*checksum/);
 });
+
+it('A damaged leader gives way when both followers wait for its snapshot', () => {
+  const patient = { heartbeatInterval: 500, electionTimeout: 30_000 };
+  const cluster = new TestCluster(3, { ...SHORT_LOG, ...patient, protocol: 'paxos' }).started();
+  const leader = cluster.leader();
+  const [behind, uninformed] = cluster.others(leader) as [TestMember, TestMember];
+  behind.machine.kill();
+  // One follower accepts the writes, and does not learn that they are decided.
+  const { last } = leader.group.status;
+  const puts = Array.from({ length: 30 }, (_, at) => leader.begin('KV/Put', { key: bytes(`k${at}`), value: bytes(VALUE) }));
+  cluster.until(() => uninformed.group.status.last === last + puts.length, 'it has the writes');
+  cluster.world.cut(leader.name, uninformed.name, { direction: 'a-to-b' });
+  cluster.until(() => puts.every(({ settled }) => settled), 'the writes are decided');
+  cluster.until(() => leader.group.log.base.index > uninformed.group.status.commit, 'the log is shortened');
+  cluster.run(1000);
+  // In a new round, what it has accepted no longer counts as the leader's.
+  for (const { machine } of [uninformed, leader]) machine.kill();
+  cluster.world.heal();
+  leader.start({ heartbeatInterval: 50, electionTimeout: 500 });
+  cluster.until(() => leader.member.group('default') !== undefined, 'its state is open');
+  leader.changeStored('default', VALUE);
+  for (const member of [behind, uninformed]) member.start({ heartbeatInterval: 50, electionTimeout: 3000 });
+  const waiting = () => leader.group.status.progress.filter(({ state }) => state === 'snapshot');
+  cluster.until(() => waiting().length === 2, 'both wait for a snapshot');
+  cluster.until(() => leader.failures.length > 0, 'the leader gives up');
+  leader.machine.kill();
+  cluster.until(() => behind.group.space.revision > puts.length, 'the others go on with all writes');
+});

@@ -6,12 +6,6 @@ import { epochRandomRun } from '../../support/epoch-random-run.js';
 import { overSeeds, totalsOf } from '../../support/random-suite.js';
 
 const SEEDS = Number(process.env.CONSENSUS_SEEDS ?? searchSize({ short: 30, long: 60 }));
-/**
- * 1052: entries were handed out from the log before those that replace them were in it.
- * 1524: whoever was told of the end stopped voting, the only one that held all of the epoch forgot it, and nobody ever knew again.
- * 3047: a learner that missed the hand-over took the leader of its old epoch for alive, for ever.
- */
-const FOUND = [1052, 1524, 3047];
 const STEPS = 6_000;
 const PROTOCOLS = (process.env.CONSENSUS_PROTOCOLS ?? 'raft,paxos,zab').split(',') as ProtocolName[];
 
@@ -29,10 +23,6 @@ describe('a group that changes its voters and its protocol under loss, reorderin
     expect(totals.installs).toBeGreaterThan(0);
     expect(totals.left).toBeGreaterThan(0);
     expect(new Set(reports.flatMap(({ changes }) => changes)).size).toBe(PROTOCOLS.length ** 2);
-  });
-
-  it('seeds that found something find nothing any more', () => {
-    for (const seed of FOUND) epochRandomRun(['raft', 'paxos', 'zab'], seed, STEPS);
   });
 
   it('a seed replays to the same end', () => {

@@ -21,6 +21,7 @@ import { readExternalAgents, type Upgrade } from '../fleet/external-agents.js';
 import { connectTo } from '../store/connections.js';
 import { isLed, type MemberView, readMembers, roleOf, STATUS_TIMEOUT_MS } from '../store/members.js';
 import { askShards, keyspacesKnownAt } from '../store/shards.js';
+import { confirmShards } from './confirm-shards.js';
 import { evidenceOf } from './health-evidence.js';
 
 export interface ClusterStatus {
@@ -120,27 +121,18 @@ async function askMembers(cluster: FoundCluster, patience: number): Promise<Memb
   if (!answers.some(isLed)) client.close();
   const first = await asked;
   client.close();
-  const shards = await confirmShards(first, answers, cluster, patience * SHARDS_TIMEOUT_MS);
+  const shards = await confirmShards(first, answers.filter(isLed), (endpoint) => askShardsAt(cluster, endpoint, patience));
   if (shards.failure === undefined) return { answers, configuration, shards };
   const answering = answers.filter(({ role }) => role !== 'unreachable').map(({ endpoint }) => endpoint);
   const keyspaces = (await keyspacesKnownAt(cluster, answering)).map((name) => ({ name }));
   return { answers, configuration, shards: { ...shards, keyspaces } };
 }
 
-/** A member that is just back from a cut misses the shards of others. If one that it misses has a leader, that one is asked too. */
-async function confirmShards(
-  first: ShardsReport,
-  answers: readonly MemberView[],
-  cluster: FoundCluster,
-  timeoutMs: number,
-): Promise<ShardsReport> {
-  const missed = first.keyspaces.flatMap(({ down = [], unavailable = [] }) => (down.length === 0 ? [] : unavailable));
-  const witness = answers.find((member) => isLed(member) && missed.includes(member.name));
-  if (witness === undefined) return first;
-  const client = connectTo({ ...cluster, endpoints: [witness.endpoint] });
-  const second = await askShards(client, timeoutMs);
+async function askShardsAt(cluster: FoundCluster, endpoint: string, patience: number): Promise<ShardsReport> {
+  const client = connectTo({ ...cluster, endpoints: [endpoint] });
+  const report = await askShards(client, patience * SHARDS_TIMEOUT_MS);
   client.close();
-  return second.failure === undefined ? second : first;
+  return report;
 }
 
 const CONFIGURATION_TIMEOUT_MS = 1500;

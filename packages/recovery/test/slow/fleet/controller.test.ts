@@ -230,6 +230,19 @@ describe('an incident whose agent is gone', () => {
     expect(stored(world)).toMatchObject([{ owner: 'agent of a', phase: { kind: 'resolved', by: 'engine' } }]);
   });
 
+  it('gets a record of its own for a repair that is verified after the controller has closed the suspicion', async () => {
+    const { world } = await severalAgents({ settings: { verification: { soakMs: 3000, timeoutMs: 10_000, retryMs: 50 } } });
+    world.kill('n1');
+    await world.clock.until(() => stored(world)[0]?.phase.kind === 'verifying');
+    // This is what the controller writes if nothing but the suspicion has reached the store.
+    const [first] = stored(world) as [Incident];
+    const phase = { kind: 'expired', at: 1, reason: 'its agent is gone, and the repair was not verified' } as const;
+    world.record(incidentKey(first.id), { ...first, change: first.change + 100, phase, runs: [] });
+    await world.clock.advance(20_000);
+    const later = stored(world).filter(({ id }) => id !== first.id);
+    expect(later).toMatchObject([{ subject: 'n1', phase: { kind: 'resolved' }, runs: [{ action: 'restart' }] }]);
+  });
+
   it('is not reopened by its agent’s return', async () => {
     const { world } = await orphaned(30);
     await world.clock.advance(40_000);

@@ -1,5 +1,11 @@
 // The recovery engine over whole simulated machines. CI kills agents at some of their effects; `npm run soak -- healing` at all.
-import { HEALING_FAULT_KINDS, type HealingFaultKind, type HealingOptions, runHealing } from '@reknit/simulator/healing';
+import {
+  HEALING_FAULT_KINDS,
+  type HealingFaultKind,
+  type HealingOptions,
+  type HealingReport,
+  runHealing,
+} from '@reknit/simulator/healing';
 import { describe, expect, test } from 'vitest';
 import { searchSize } from '../../../../../tests/support/search-size.js';
 
@@ -57,47 +63,66 @@ test.each<HealingFaultKind>(['rot', 'lost-disk', 'blocked-loop', 'full-disk', 'c
   (kind) => killAtSome({ seed: 1, agents: 'one', faults: [{ kind, whom: 'leader' }] }, LONG_STRIDE),
 );
 
+interface Death extends Omit<HealingOptions, 'seed' | 'doom'> {
+  /** The agent is killed before its first effect after this event. */
+  readonly afterEvent: RegExp;
+  readonly againAfter: number;
+  /** The events of all agents must match it, or else the run has missed what it is meant to test. */
+  readonly reaches: RegExp;
+}
+
+async function expectHealed({ afterEvent, againAfter, reaches, ...options }: Death, atEffect = 1): Promise<HealingReport> {
+  const events: string[] = [];
+  const onEvent = (_at: number, _agent: string, text: string): void => void events.push(text);
+  const report = await runHealing({ ...options, seed: 1, onEvent, doom: { afterEvent, atEffect, againAfter } });
+  expect(events.join('\n')).toMatch(reaches);
+  expect(report.violations).toEqual([]);
+  return report;
+}
+
 /** Between the adoption of a process and its first answer the agent was killed: what it had known of that boot was forgotten. */
-test.each([5, 6])(
-  'a member that hangs while a killed agent comes back is not taken for one that starts (effect %i)',
-  async (atEffect) => {
-    const faults = [{ kind: 'hang', whom: 'other' }] as const;
-    const { violations, diagnosed } = await runHealing({ seed: 1, faults, doom: { atEffect, againAfter: 200 } });
-    expect(violations).toEqual([]);
-    expect(diagnosed).toEqual(['hang']);
-  },
-);
+test('a member that hangs while a killed agent comes back is not taken for one that starts', async () => {
+  const { diagnosed } = await expectHealed({
+    faults: [{ kind: 'hang', whom: 'other' }],
+    afterEvent: /adopting it/,
+    againAfter: 200,
+    reaches: /adopting it\n.*which does not answer: monitoring it/,
+  });
+  expect(diagnosed).toEqual(['hang']);
+});
 
 /** It was closed as a crash that is mended; the agent went on to rebuild the member under the closed record. */
 test('an agent whose incident the controller closed meanwhile names what is still wrong anew', async () => {
-  const faults = [{ kind: 'rot', whom: 'controller' }] as const;
-  const { violations, diagnosed } = await runHealing({ seed: 1, faults, doom: { atEffect: 33, againAfter: 15_000 } });
-  expect(violations).toEqual([]);
+  const { diagnosed } = await expectHealed({
+    faults: [{ kind: 'rot', whom: 'controller' }],
+    afterEvent: /clients are served again/,
+    againAfter: 15_000,
+    reaches: /is resolved by the controller.*diagnosed corruption/s,
+  });
   expect(diagnosed).toEqual(['corruption']);
-});
-
-/** All that the store had of it was the suspicion, which the controller closed; the repair was verified, and stood nowhere. */
-test('a repair that is verified after its suspicion was closed is told under a record of its own', async () => {
-  const faults = [{ kind: 'hang', whom: 'other' }] as const;
-  const { violations, diagnosed } = await runHealing({ seed: 1, faults, doom: { atEffect: 20, againAfter: 15_000 } });
-  expect(violations).toEqual([]);
-  expect(diagnosed).toEqual(['hang']);
 });
 
 /** Its successor took the survivor for well, found it ill again, and had nothing that it could do about it. */
 test('an agent that dies between its diagnosis and its plan leaves the next one to plan', async () => {
-  const faults = [{ kind: 'lost-majority', whom: 'leader' }] as const;
-  const { violations } = await runHealing({ seed: 1, agents: 'one', faults, doom: { atEffect: 100, againAfter: 200 } });
-  expect(violations).toEqual([]);
+  await expectHealed({
+    agents: 'one',
+    faults: [{ kind: 'lost-majority', whom: 'leader' }],
+    afterEvent: /diagnosed quorum-lost/,
+    againAfter: 200,
+    reaches: /left at "diagnosed"/,
+  });
 });
 
 /** Its successor had the new name and the old plan, and asked a human about what a rebuild mends. */
-test('an agent that dies between a closer look and what follows from it leaves nothing half decided', async () => {
-  const faults = [{ kind: 'rot', whom: 'leader' }] as const;
-  for (const atEffect of [58, 59, 60]) {
-    const { violations } = await runHealing({ seed: 1, agents: 'one', faults, doom: { atEffect, againAfter: 15_000 } });
-    expect(violations, `killed at effect ${atEffect}`).toEqual([]);
-  }
+test.each([1, 2, 3])('an agent that dies %i effects after a closer look leaves nothing half decided', async (atEffect) => {
+  const death: Death = {
+    agents: 'one',
+    faults: [{ kind: 'rot', whom: 'leader' }],
+    afterEvent: /diagnosed corruption/,
+    againAfter: 15_000,
+    reaches: /diagnosed corruption.*taking over incident.*rebuild, attempt/s,
+  };
+  await expectHealed(death, atEffect);
 });
 
 /** Who had its data anew once was told to join, which the cluster refused: only a human could help it a second time. */

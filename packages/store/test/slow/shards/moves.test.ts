@@ -187,7 +187,11 @@ describe('guards', () => {
     cluster.expectFilled(KEYS);
   });
 
-  it.each(['runs', 'restarts'])('keeps a replaced member that %s while a shard has come to need it', (state) => {
+  it.each([
+    ['runs', 'down'],
+    ['restarts', 'down'],
+    ['runs', 'damaged'],
+  ])('keeps a replaced member that %s while a shard needs it, because another replica is %s', (state, other) => {
     const cluster = filled(5, 1, 3, { rebuildReplicasAfter: 300_000 });
     const [old, down] = cluster.holders() as [TestMember, TestMember];
     const [asked, { self }] = [cluster.outsider(), old.member];
@@ -196,7 +200,14 @@ describe('guards', () => {
       JSON.parse(utf8Decode(cluster.settle(asked.call('/reknit.v1.Configuration/Show', utf8Encode('{}'))).response!));
     hold(true);
     change(cluster, asked, { kind: 'replace', member: self.nodeId, id: nodeIdOf(0xabcn), peerUrls: ['http://n6:2380'] });
-    down.machine.kill();
+    if (other === 'down') down.machine.kill();
+    else {
+      // Only a state that was flushed can be damaged.
+      cluster.run(7000);
+      down.changeStored(`replica-${cluster.replica(down)!.id}`, 'key17');
+      down.member.scrubber.scrubNow(() => undefined);
+      cluster.until(() => cluster.shard(0).replicas.some(({ damaged }) => damaged), 'the damage is known');
+    }
     cluster.newcomer('n6').start();
     cluster.run(5000);
     if (state === 'restarts') {
@@ -208,7 +219,7 @@ describe('guards', () => {
     expect(cluster.client(asked).put({ key: utf8Encode('meanwhile') }).failure).toBeUndefined();
     expect(shown().plan?.missing).toEqual([
       expect.stringMatching(
-        /^without n\d, shard orders\/0 would have no majority; bring back its other members \(n\d\), end the pause/,
+        /^without n\d, shard orders\/0 would have no majority; bring back its other members( \(n\d\))?, end the pause/,
       ),
     ]);
     hold(false);
@@ -232,13 +243,14 @@ describe('guards', () => {
     down.machine.kill();
     const successor = cluster.newcomer('n6').start();
     cluster.run(5000);
+    expect([old.up, successor.up, successor.ready], 'the replacement waits').toEqual([true, true, false]);
     // A real process goes on for a moment after its failure.
     const kill = successor.machine.kill.bind(successor.machine);
     Object.assign(successor.machine, { kill: () => cluster.world.after(50, kill) });
     change(cluster, asked, { kind: 'cancel', plan: undefined });
     cluster.until(() => successor.failures.length > 0, 'it learns of its removal');
     cluster.run(20);
-    expect(successor.ready).toBe(false);
+    expect([successor.up, successor.ready]).toEqual([true, false]);
     cluster.until(() => !successor.up, 'it has exited');
     cluster.expectFilled(KEYS);
   });
