@@ -283,6 +283,7 @@ export {
   type SubjectReport,
 } from './report/health/evidence.js';
 export { reportOfLayout } from './report/health/keyspaces.js';
+export { type Outage, outagesAfterStop } from './report/health/outlook.js';
 export { markOf } from './report/health/revisions.js';
 export { describeRole, withRoles } from './report/health/roles.js';
 export type { Backend, FileReport, UpstreamsReport } from './report/health/upstreams-report.js';

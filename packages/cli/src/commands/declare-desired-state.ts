@@ -110,6 +110,7 @@ function addDown(program: ReknitCommand): void {
     )
     .option('--data <dir>', NEAREST_DATA)
     .option('--no-handover', 'move no instances; they stay down until this host starts again')
+    .option('-y, --yes', 'do not ask if the store, a database or a service would not work without this host')
     .addOption(new Option('--on-signal').hideHelp())
     .addOption(new Option('--only <components>').conflicts('fleet').hideHelp())
     .addOption(new Option('--fleet', 'stop every host, and move nothing').conflicts('host'))

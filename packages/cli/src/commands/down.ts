@@ -15,6 +15,7 @@ import { type Route, routeOf } from '@reknit/operations/fleet';
 import { planStop } from '@reknit/operations/moves';
 import { dependenciesIn, type HostStop, stopComponents, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
 import type { MoveStep } from '@reknit/recovery';
+import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
 import type { RoutedFlags } from '../flag-values.js';
 import { note } from '../output/events.js';
@@ -28,6 +29,7 @@ interface DownFlags extends RoutedFlags {
   readonly dryRun?: boolean;
   readonly fleet?: boolean;
   readonly handover?: boolean;
+  readonly yes?: boolean;
   /** The `down --fleet` of 0.3.0 sends this to each host, for each stage of its stop. */
   readonly only?: string;
   /** The keeper of `up -d` got a stop signal, so nobody would read a refusal. */
@@ -47,7 +49,9 @@ export async function down(flags: DownFlags): Promise<number> {
   if (flags.only !== undefined && !flags.dryRun)
     return await stopComponents(flags.remote ?? dataDir, flags.only.split(','), stoppedBy(flags)).then(() => EXIT.ok);
   const route = flags.fleet === true ? await routeOf(dataDir, { fleet: true }) : undefined;
-  const result = await (route === undefined ? downHost({ ...deployment, dataDir }, flags) : downFleet(dataDir, route, flags));
+  const result = await (route === undefined
+    ? downHost({ ...deployment, dataDir }, deployment.dataDir, flags)
+    : downFleet(dataDir, route, flags));
   if (flags.dryRun) terminalFor(flags).line(DRY_RUN);
   if (flags.json) jsonDocument<'down'>({ format: 1, dataDir, ...result, ...(flags.dryRun && { dryRun: true }) });
   return result.hosts?.some(({ outcome }) => outcome === 'failed') ? EXIT.failed : EXIT.ok;
@@ -57,7 +61,8 @@ type Result = Omit<Output<'down'>, 'format' | 'dataDir'>;
 
 const stoppedBy = (flags: DownFlags): string => `reknit down (${userName(flags)})`;
 
-async function downHost(deployment: ReturnType<typeof deploymentIn>, flags: DownFlags): Promise<Result> {
+/** @param ownDir the data directory on this machine, even if another host is to stop */
+async function downHost(deployment: ReturnType<typeof deploymentIn>, ownDir: string, flags: DownFlags): Promise<Result> {
   const { dryRun, remote, handover: handsOver = true } = flags;
   const { dataDir } = deployment;
   const [terminal, site, by] = [terminalFor(flags), remote ?? dataDir, stoppedBy(flags)];
@@ -76,13 +81,16 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, flags: Down
   // After a refusal systemd would kill everything.
   const unsaved = systemd === undefined && flags.onSignal !== true ? 'refuse' : 'warn';
   for (const text of await databaseWarnings(site, 'the host', unsaved)) tell(text);
+  const outages = await warnOfOutages(ownDir, { host: flags.host, handsOver });
+  if (outages.length > 0 && unsaved === 'refuse' && !(dryRun || flags.yes || flags.json)) await confirmStop();
   const { wasRunning, moves } = await (dryRun ? planStop(site, { handsOver }) : stop());
   for (const step of moves) printMove(terminal, step);
   const done = dryRun ? `  Everything in ${dataDir} would stop.` : `  Stopped. The data is in ${dataDir}.`;
   terminal.line(wasRunning ? done : `  Nothing runs in ${dataDir}.`);
-  if (dryRun) return { wasRunning, moves, components: dependenciesIn(site) };
+  const warned = outages.length > 0 && { outages };
+  if (dryRun) return { ...warned, wasRunning, moves, components: dependenciesIn(site) };
   if (remote ?? originIn(process.env)) terminal.line('  To start it again, run  reknit up  on that host.');
-  return { wasRunning, ...(moves.length > 0 && { moves }) };
+  return { ...warned, wasRunning, ...(moves.length > 0 && { moves }) };
 }
 
 async function downFleet(dataDir: string, route: Route, { json, dryRun = false }: DownFlags): Promise<Result> {

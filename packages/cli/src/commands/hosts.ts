@@ -1,5 +1,7 @@
 // `reknit host drain`, `host undrain` and `rebalance`.
+import { findCluster } from '@reknit/operations/cluster';
 import * as moves from '@reknit/operations/moves';
+import { warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
 import type { JsonFlag } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -11,6 +13,8 @@ type Flags = JsonFlag & { readonly dryRun?: boolean };
 
 export async function drain(name: string | undefined, flags: Flags): Promise<number> {
   const { ok, host } = await show('drain', flags, (options) => moves.drainHost(name, options));
+  // A drain ends nothing, but a stop usually follows.
+  await warnOfOutages(findCluster(undefined).dataDir!, { host, handsOver: true });
   const outcome = ok ? 'is drained' : 'takes no instances, but is not empty; fix the cause and drain it again';
   terminalFor(flags).line(flags.dryRun ? DRY_RUN : `  Host ${host} ${outcome}. Undo with  reknit host undrain ${host}`);
   return ok ? EXIT.ok : EXIT.failed;

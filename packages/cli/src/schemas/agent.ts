@@ -56,6 +56,7 @@ export const AGENT_OUTPUTS = {
     dryRun: v.optional(flag()),
     components: v.optional(rows({ name: text(), dependsOn: list(text()) }, 'with --dry-run: those that may run on this host')),
     moves: v.optional(list(MOVE_STEP, 'the instances that were handed over to other hosts, or could not be')),
+    outages: v.optional(texts('What does not work without this host of a fleet.')),
     hosts: v.optional(
       rows(
         { host: text(), outcome: oneOf(['planned', 'stopped', 'not-running', 'failed']), detail: v.optional(text()) },

@@ -13,6 +13,8 @@ import { findCluster } from '../deployment/find-cluster.js';
 import { isAnythingRunning } from '../start/supervised-cluster.js';
 import { requireHost } from './fleet-commands.js';
 
+export { outlookOfStop } from './stop-outlook.js';
+
 export interface MovesOptions {
   readonly by: string;
   readonly dryRun?: boolean | undefined;

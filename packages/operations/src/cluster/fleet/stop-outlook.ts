@@ -1,0 +1,40 @@
+// Gathers what `outagesAfterStop` needs to say what the stop of one host of a fleet would end.
+import { readShardLayout } from '@reknit/drivers';
+import { type Outage, outagesAfterStop, type PlacedShard, shardsIn } from '@reknit/recovery';
+import { readAgentConfig } from '../agent/agent-config.js';
+import { clusterIn, type FoundCluster } from '../deployment/find-cluster.js';
+import { readStatus } from '../status/status.js';
+import { connectTo } from '../store/connections.js';
+
+const SHARDS_TIMEOUT_MS = 3000;
+
+/**
+ * Resolves with nothing for a single machine, and if no agent answers, because a stop must work whatever is broken.
+ * @param host is this host by default
+ */
+export async function outlookOfStop(
+  dataDir: string,
+  { host, handsOver }: { readonly host?: string | undefined; readonly handsOver: boolean },
+): Promise<readonly Outage[]> {
+  const { gossip, components = [] } = readAgentConfig(dataDir) ?? {};
+  if (gossip?.host === undefined) return [];
+  const cluster = clusterIn(dataDir);
+  const { agent, answers } = await readStatus(cluster, 'fleet');
+  if (agent?.evidence === undefined) return [];
+  const singletons = components.filter(({ policy }) => (policy.hosts?.length ?? 0) > 1 && policy.whenCutOff !== 'run');
+  return outagesAfterStop(
+    { ...agent.evidence, ...answers },
+    {
+      host: host ?? gossip.host,
+      handsOver,
+      drainedHosts: agent.drainedHosts ?? [],
+      shards: answers?.shards?.keyspaces.length && answers.shards.failure === undefined ? await shardsOf(cluster) : [],
+      singletons: singletons.map(({ name }) => name),
+    },
+  );
+}
+
+async function shardsOf(cluster: FoundCluster): Promise<readonly PlacedShard[]> {
+  await using client = connectTo(cluster);
+  return shardsIn(await readShardLayout(client, { timeoutMs: SHARDS_TIMEOUT_MS }));
+}
