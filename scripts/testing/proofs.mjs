@@ -92,7 +92,7 @@ const TABLE = {
   'packages/operations/src/cluster': 'cli/default-choice cli/status tests/e2e/bad-input tests/e2e/one-machine',
   'packages/operations/src/cluster/databases': 'tests/slow/database-backup tests/slow/edits tests/slow/interrupted-commands',
   'packages/operations/src/cluster/deploy': 'tests/slow/edits tests/slow/fleet-rollout tests/slow/rollback tests/slow/rollout',
-  'packages/operations/src/cluster/fleet': 'operations/restart-on-all-hosts tests/slow/planned-moves',
+  'packages/operations/src/cluster/fleet': 'operations/restart-on-all-hosts tests/slow/planned-moves tests/slow/stop-outlook',
   'packages/operations/src/cluster/orders': 'cli/restart tests/e2e/one-machine tests/e2e/orders',
   'packages/operations/src/common': 'tests/e2e/bad-input tests/e2e/secret-files',
   'packages/operations/src/dashboard': 'tests/e2e/dashboard-fleet tests/e2e/dashboard-server',
@@ -112,6 +112,7 @@ const TABLE = {
   'packages/recovery/src/databases/backup': 'tests/slow/database-backup tests/slow/interrupted-commands',
   'packages/recovery/src/databases/replication':
     'simulator/failover/failover simulator/failover/mishaps tests/slow/only-instance',
+  'packages/recovery/src/deploy/goals': 'tests/e2e/first-mistakes tests/slow/closing-steps',
   'packages/recovery/src/deploy/jobs': 'tests/slow/job-versions tests/slow/remote-jobs',
   'packages/recovery/src/deploy/rollout':
     'simulator/rollout/rollout tests/slow/database-changes tests/slow/fleet-rollout tests/slow/rollout',
