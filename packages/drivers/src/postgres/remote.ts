@@ -3,6 +3,7 @@ import { type Millis, messageOf } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import { type Call, originOf, type Peer } from '@reknit/recovery';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
+import { isSegment } from './archive/wal-files.js';
 import { usesTls } from './configuration.js';
 import { passwordVariable, REPLICATION_USER, SUPERUSER, type User } from './names.js';
 import { HAS_GRANTS } from './roles.js';
@@ -69,20 +70,21 @@ export interface Source {
   readonly major: number;
   readonly lineage: Lineage;
   readonly flushed: number;
+  /** The names in its pg_wal. They were listed after `flushed` was read, so a file that is absent is not merely too new. */
+  readonly files: ReadonlySet<string>;
   /** The start of the oldest WAL that it still has. */
   readonly oldest: number;
   readonly segmentBytes: number;
 }
 
 const FACTS = `select pg_is_in_recovery() as "isStandby", current_setting('server_version_num')::int / 10000 as major,
-  pg_size_bytes(current_setting('wal_segment_size'))::int as "segmentBytes",
-  (select min(substr(name, 9) collate "C") from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$') as oldest`;
+  pg_size_bytes(current_setting('wal_segment_size'))::int as "segmentBytes"`;
 
 /** @throws unless the peer is a primary of this dataset */
 export function askSource(site: Site, peer: Peer, dataset: string, call: Call, withinMs: Millis = ANSWER_MS): Promise<Source> {
   const limit = { signal: call.signal, withinMs };
   return withRemote(site, peer, { user: REPLICATION_USER, as: 'wal-sender', call, withinMs }, async (session) => {
-    const facts = await session.one<{ isStandby: boolean; major: number; segmentBytes: number; oldest: string }>(FACTS, limit);
+    const facts = await session.one<{ isStandby: boolean; major: number; segmentBytes: number }>(FACTS, limit);
     const { systemid, timeline, xlogpos } = await session.one<Identity>('IDENTIFY_SYSTEM', limit);
     if (systemid !== originOf(dataset))
       throw new Error(`${peer.name} runs another cluster (${systemid}, not ${dataset}): check its  data:  and  ports:`);
@@ -90,8 +92,10 @@ export function askSource(site: Site, peer: Peer, dataset: string, call: Call, w
     const number = Number(timeline);
     const history = number === 1 ? '' : (await session.one<{ content: unknown }>(`TIMELINE_HISTORY ${number}`, limit)).content;
     const { major, segmentBytes } = facts;
-    const oldest = segmentStart(facts.oldest, segmentBytes);
-    return { major, segmentBytes, oldest, lineage: parseLineage(number, `${history}`), flushed: parseLsn(xlogpos) };
+    const names = (await session.query<{ name: string }>('select name from pg_ls_waldir()', limit)).map(({ name }) => name);
+    const flushed = parseLsn(xlogpos);
+    const oldest = names.filter(isSegment).reduce((least, name) => Math.min(least, segmentStart(name, segmentBytes)), flushed);
+    return { major, segmentBytes, oldest, files: new Set(names), lineage: parseLineage(number, `${history}`), flushed };
   });
 }
 

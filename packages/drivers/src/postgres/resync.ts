@@ -18,6 +18,7 @@ import {
 } from './data-directory.js';
 import { describeSetAside, hasDoubtfulCommit } from './doubtful-tail.js';
 import { type Layout, removeTree, sizeText } from './layout.js';
+import { missingWalFile } from './missing-wal.js';
 import { connectionString, REPLICATION_USER, type User } from './names.js';
 import { askSource, fileReaderAt, type Source, withRemote } from './remote.js';
 import { hasRoomFor, removeData, replaceData } from './replace-data.js';
@@ -37,7 +38,7 @@ import {
   tipOf,
 } from './timelines.js';
 import { type ControlData, readControlData, ToolFailure, type ToolOptions } from './tools.js';
-import { readRecords, UnreadWal } from './wal-dump.js';
+import { isWritten, readRecords, UnreadWal } from './wal-dump.js';
 import { settleWalVolume, withWalVolume } from './wal-volume.js';
 
 const CHECKPOINT_MS: Millis = 30 * 60_000;
@@ -152,6 +153,7 @@ export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {
   if (fork < source.oldest) return 'needs-clone';
   if (contains(source.lineage, tipOf(own), reached.offset) && (await endsBefore(resync, control, fork))) {
     if (reached.offset < source.oldest || reached.offset > source.flushed) return 'needs-clone';
+    if (missingWalFile(reached, listDirectory(layout.wal), source) !== undefined) return 'needs-clone';
     // The data have not diverged. They only headed for a timeline that was given up.
     renewIncarnation(layout);
     for (const number of deadEnds(layout, reached.timeline, source.lineage)) forgetTimeline(layout, number);
@@ -248,18 +250,6 @@ async function saveWal(
   layout.makeDirectory(saved);
   for (const name of names) await fs.promises.copyFile(join(layout.wal, name), join(saved, name), layout.ids);
   call.tell?.(describeSavedTail(saved));
-}
-
-/** A recycled segment has a future name, but its first page still has an old address. */
-function isWritten(file: string, start: number): boolean {
-  const header = Buffer.alloc(16);
-  const descriptor = fs.openSync(file, 'r');
-  try {
-    fs.readSync(descriptor, header);
-  } finally {
-    fs.closeSync(descriptor);
-  }
-  return [header.readBigUInt64LE(8), header.readBigUInt64BE(8)].includes(BigInt(start));
 }
 
 /** Recovery begins at the last common checkpoint. Without a label, pg_rewind has changed nothing. */

@@ -5,7 +5,7 @@
 
 import type { Millis } from '@reknit/base';
 import type { Call, Peer } from '@reknit/recovery';
-import { guardedFs as fs } from '../files/guarded-fs.js';
+import { guardedFs as fs, listDirectory } from '../files/guarded-fs.js';
 import { isAccessClosed, writeAccess } from './access.js';
 import { saveUnarchived } from './archive/queue.js';
 import { reserveNextTimeline } from './backup/timeline-numbers.js';
@@ -14,12 +14,13 @@ import { cleanAlterSystem, SLOT_COPIES_SINCE, upstreamOf, writePasswords, writeU
 import { childTitles, datasetOf, majorOf, readOnlyMark, runningPostmaster, signalChild } from './data-directory.js';
 import { dropSupersededSlots } from './failover-slots.js';
 import { type LocalServer, NotUp, OUT_OF_WAL, type Status } from './local-server.js';
+import { missingWalFile, type WalEnd } from './missing-wal.js';
 import { askSource, type Identity, type Source } from './remote.js';
 import { isReplayBlocked, unblockReplay } from './replay.js';
 import { codeOf, until } from './session.js';
 import type { Site } from './site.js';
 import { keepSlotsFor } from './slots.js';
-import { contains, deadEnds, markNextTimeline, parseLsn, readLineage, segmentStart, tipOf } from './timelines.js';
+import { contains, deadEnds, markNextTimeline, parseLsn, readLineage, tipOf } from './timelines.js';
 import { readControlData } from './tools.js';
 
 /** An election waits for this call, which may be asking a primary whose host is lost. */
@@ -27,16 +28,19 @@ const ASK_MS: Millis = 2000;
 const DETACH_MS: Millis = 30_000;
 /** A promotion first replays all WAL that has arrived. */
 const PROMOTE_MS: Millis = 10 * 60_000;
-/** A standby that answers no query, and stays this long in a segment that the primary lacks, will never get further. */
-const STUCK_MS: Millis = 30_000;
 
 const NOT_IN_RECOVERY = '55000';
+
+interface Progress {
+  readonly replayed: WalEnd;
+  /** It is absent while the standby may still have, or get, more WAL than it shows. */
+  readonly end: WalEnd | undefined;
+}
 
 export class Standby {
   readonly #site: Site;
   readonly #server: LocalServer;
   readonly #closed: ClosedStandby;
-  #lacking: { readonly segment: string; readonly since: Millis } | undefined;
 
   constructor(site: Site, server: LocalServer, closed: ClosedStandby) {
     this.#closed = closed;
@@ -49,14 +53,18 @@ export class Standby {
     const own = datasetOf(site.layout.data);
     if (own !== dataset)
       throw new Error(`${site.layout.data} holds another cluster (${own}, not ${dataset}): move it away, or correct  data:`);
-    const status = await this.#server.statusIfUp(call);
-    if (status?.isStandby === false) throw new Error('a primary cannot follow another one: it must be restarted first');
-    const identity = status && (await this.#identify(call));
+    if ((await this.#server.statusIfUp(call))?.isStandby === false)
+      throw new Error('a primary cannot follow another one: it must be restarted first');
     const source = await askSource(site, primary, dataset, call, ASK_MS);
-    const canStream = status && identity ? this.#canStream(status, identity, source) : await this.#mayStream(source, call);
+    // The standby is read last, or it might have received a file that the primary has removed since.
+    const status = await this.#server.statusIfUp(call);
+    const { replayed, end } = await (status ? this.#progress(status, call) : this.#progressWithoutQueries(source, call));
+    const isAncestor = this.#isAncestor(replayed, source);
+    const missing = isAncestor && end ? missingWalFile(end, listDirectory(site.layout.wal), source) : undefined;
+    if (missing !== undefined) call.tell?.(`it needs the WAL file ${missing}, which the primary does not have`);
     // Without space for that, the files stay in pg_wal, and a replica that streams matters more.
     await saveUnarchived(site.layout, source, call).catch(() => undefined);
-    if (!canStream) return 'diverged';
+    if (!isAncestor || missing !== undefined) return 'diverged';
     if (status !== undefined) await dropSupersededSlots(site, this.#server, call);
     this.#closed.forgetPosition();
     writePasswords(site);
@@ -147,24 +155,23 @@ export class Standby {
   }
 
   /** What was received may end with a part of a record after the fork. Only what was replayed cannot be taken back. */
-  #canStream(status: Status, { timeline, xlogpos }: Identity, source: Source): boolean {
-    const hasUsedUpWal = status.received !== null || status.replayWait === OUT_OF_WAL;
-    if (hasUsedUpWal && parseLsn(xlogpos) < source.oldest) return false;
-    return this.#isAncestor({ timeline: Number(timeline), offset: parseLsn(status.replayed ?? xlogpos) }, source);
+  async #progress({ received, replayed, replayWait, receiver }: Status, call: Call): Promise<Progress> {
+    const identity = await this.#identify(call);
+    const timeline = Number(identity.timeline);
+    const isAtEnd = (received !== null || replayWait === OUT_OF_WAL) && receiver?.status !== 'streaming';
+    const offset = Math.max(parseLsn(identity.xlogpos), parseLsn(received ?? '0/0'));
+    return {
+      replayed: { timeline, offset: parseLsn(replayed ?? identity.xlogpos) },
+      end: isAtEnd ? { timeline, offset } : undefined,
+    };
   }
 
-  /** Judges a standby that answers no query, by pg_control and by the title of the process that replays. */
-  async #mayStream(source: Source, call: Call): Promise<boolean> {
+  async #progressWithoutQueries({ segmentBytes }: Source, call: Call): Promise<Progress> {
     const { reached } = await readControlData(this.#site.tools(call), this.#site.layout.data);
-    if (!this.#isAncestor(reached, source)) return false;
-    const replay = this.#closed.look();
-    if (replay === undefined || segmentStart(replay.segment, source.segmentBytes) >= source.oldest) return true;
-    const waiting = this.#lacking?.segment === replay.segment ? this.#lacking : replay;
-    this.#lacking = waiting;
-    return performance.now() - waiting.since < STUCK_MS;
+    return { replayed: reached, end: await this.#closed.stuckAt(segmentBytes, call) };
   }
 
-  #isAncestor({ timeline, offset }: { readonly timeline: number; readonly offset: number }, { lineage }: Source): boolean {
+  #isAncestor({ timeline, offset }: WalEnd, { lineage }: Source): boolean {
     const { layout } = this.#site;
     return contains(lineage, tipOf(readLineage(layout, timeline)), offset) && deadEnds(layout, timeline, lineage).length === 0;
   }

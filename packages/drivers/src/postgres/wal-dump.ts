@@ -83,3 +83,15 @@ async function writtenSegments(wal: string, { timeline, from, segmentBytes }: Wa
     names.push(name);
   }
 }
+
+/** A recycled segment has a future name, but its first page still has an old address. */
+export function isWritten(file: string, start: number): boolean {
+  const header = Buffer.alloc(16);
+  const descriptor = fs.openSync(file, 'r');
+  try {
+    fs.readSync(descriptor, header);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+  return [header.readBigUInt64LE(8), header.readBigUInt64BE(8)].includes(BigInt(start));
+}
