@@ -75,6 +75,19 @@ function requireCleared(layout: Layout, { clearance }: Call): void {
     throw new Error(`other data have appeared in ${layout.data}, and are compared with the primary's first`);
 }
 
+/**
+ * The source gives up on a copy that is silent for a minute. The replicas' shorter limit would throw hours of work away for one
+ * stall of a saturated link or disk. The sender of the files minds only the limit of TCP.
+ */
+const SESSION_SETTINGS = [
+  'synchronous_commit=local',
+  'default_transaction_read_only=off',
+  'wal_sender_timeout=60s',
+  'tcp_user_timeout=60s',
+];
+/** The source's request for an answer waits behind all WAL that is on its way, so the copy must answer unasked. */
+const ANSWER_OFTEN = '--status-interval=1';
+
 const loginAs = (user: User, { site, from }: Resync): string =>
   connectionString({
     host: from.address,
@@ -87,7 +100,8 @@ const loginAs = (user: User, { site, from }: Resync): string =>
     keepalives_idle: 10,
     keepalives_interval: 5,
     keepalives_count: 3,
-    options: '-c synchronous_commit=local -c default_transaction_read_only=off',
+    tcp_user_timeout: 30_000,
+    options: SESSION_SETTINGS.map((setting) => `-c ${setting}`).join(' '),
   });
 
 const reportingTo = ({ onProgress }: Call): ToolOptions => ({
@@ -111,7 +125,7 @@ export async function clone(resync: Resync): Promise<'done' | 'keep'> {
     bytes: bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes,
     purpose: `a clone of ${from.name}`,
   };
-  const options = ['--wal-method=stream', '--checkpoint=fast', '--no-manifest', '--no-password', '--progress'];
+  const options = ['--wal-method=stream', '--checkpoint=fast', '--no-manifest', '--no-password', '--progress', ANSWER_OFTEN];
   await removeTree(layout.staging);
   const replaced = layout.asides('replaced');
   if (replaced.length > 0 && hasOtherDisk(layout) && shortage(layout.data, need.bytes) !== undefined)

@@ -3,7 +3,9 @@
 //
 // The checkpoint and the streams to the replicas are never cut short. WAL that waits for the archive is left to the next primary.
 import { attempt, type Millis } from '@reknit/base';
+import { guardedFs as fs } from '../files/guarded-fs.js';
 import { type Child, type Control, childProcesses, readControl, readPostmaster, runningPostmaster } from './data-directory.js';
+import type { Layout } from './layout.js';
 import { REPLICATION_USER } from './names.js';
 import type { Site } from './site.js';
 
@@ -36,20 +38,23 @@ export class Shutdown {
     this.#lookedAt = now;
     const children = childProcesses(postmaster);
     const senders = children.filter(({ title }) => title.includes(': walsender '));
-    for (const { pid } of senders.filter((each) => !feedsReplica(each))) signal(pid, 'SIGTERM');
+    for (const { pid } of senders.filter((each) => !feedsReplica(layout, each))) signal(pid, 'SIGTERM');
     const archiver = children.find(({ title }) => title.includes(': archiver'));
     if (phase !== 'shut down' || archiver === undefined) return;
     const limitMs = ARCHIVER_MS[instance.peers.length > 1 ? 'replicated' : 'alone'];
     // After this signal it finishes the current file, and begins no other.
     if (waitedMs >= limitMs / 3) signal(archiver.pid, 'SIGTERM');
-    if (waitedMs < limitMs || senders.some(feedsReplica)) return;
+    if (waitedMs < limitMs || senders.some((each) => feedsReplica(layout, each))) return;
     // The data are shut down cleanly by now, and an immediate shutdown does not change that.
     signal(postmaster.pid, 'SIGQUIT');
     signal(-archiver.pid, 'SIGKILL');
   }
 }
 
-const feedsReplica = ({ title }: Child): boolean =>
-  title.includes(`: walsender ${REPLICATION_USER} `) && !/ (sending backup|BASE_BACKUP)/.test(title);
+/** Only its temporary slot tells the WAL stream of a clone from that of a replica. */
+const feedsReplica = (layout: Layout, { title, pid }: Child): boolean =>
+  title.includes(`: walsender ${REPLICATION_USER} `) &&
+  !/ (sending backup|BASE_BACKUP)/.test(title) &&
+  !fs.existsSync(layout.inData(`pg_replslot/pg_basebackup_${pid}`));
 
 const signal = (pid: number, name: NodeJS.Signals): void => void attempt(() => process.kill(pid, name));
