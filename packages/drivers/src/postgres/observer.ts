@@ -163,7 +163,7 @@ export class Observer {
       upstream: conninfo === '' && !hasReceiver ? undefined : ((followed ?? connected)?.name ?? UNKNOWN),
       isStreaming: receiver?.status === 'streaming' && followed !== undefined && followed === connected,
       staysReadOnly: this.#staysReadOnly(),
-      ...replayState(status),
+      ...replayState(status, position?.offset ?? 0),
     };
   }
 

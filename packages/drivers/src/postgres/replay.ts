@@ -37,11 +37,17 @@ const OBSTACLES: ReadonlyMap<string | null, Obstacle> = new Map([
 
 export const isReplayBlocked = ({ replayWait }: Status): boolean => OBSTACLES.has(replayWait);
 
-/** Nobody can apply the first part of a record, so that does not count once no more can arrive. */
-export function replayState({ received, replayed, replayWait }: Status): Pick<Observation, 'unappliedBytes' | 'replayBlockedBy'> {
+/**
+ * Nobody can apply the first part of a record, so that does not count once no more can arrive.
+ * @param offset its position, which was read later, and may include more WAL that has arrived
+ */
+export function replayState(
+  { received, replayed, replayWait }: Status,
+  offset: number,
+): Pick<Observation, 'unappliedBytes' | 'replayBlockedBy'> {
   const isDone = received === null || replayed === null || replayWait === OUT_OF_WAL;
   return {
-    unappliedBytes: isDone ? 0 : Math.max(0, parseLsn(received) - parseLsn(replayed)),
+    unappliedBytes: isDone ? 0 : Math.max(0, Math.max(offset, parseLsn(received)) - parseLsn(replayed)),
     replayBlockedBy: OBSTACLES.get(replayWait)?.cause,
   };
 }

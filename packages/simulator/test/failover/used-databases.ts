@@ -138,6 +138,23 @@ export const USED_DATABASE_SCENARIOS = {
     const { refusal, term } = reportOf(site);
     for (const text of [refusal?.text, term?.whyNoFailover]) demand(/disk is full/.test(text ?? ''), 'the cause is named');
   }),
+  'a replica that applies nothing is reported after a minute, and is left as it is': async (seed: number) => {
+    for (const cause of [/blocked by a long query/, /look at its log/])
+      await scenario(SYNC, async (site) => {
+        const host = third(site);
+        const problem = () => host.agent!.role.report().problem;
+        if (cause.test('look at its log')) site.clients.lagging.add(host.name);
+        else host.database.replayStoppedAt = host.database.log.length;
+        await killsNothing(site, 50_000);
+        demand(problem() === undefined, 'a short stall is no problem');
+        await killsNothing(site, 20_000);
+        demand(cause.test(problem() ?? ''), 'the report says why');
+        site.clients.lagging.delete(host.name);
+        host.database.replayStoppedAt = undefined;
+        await killsNothing(site, 3000);
+        demand(problem() === undefined, 'the problem ends with the stall');
+      })(seed);
+  },
   'a switchover avoids the replica whose replay is blocked': scenario(SYNC, async (site) => {
     const other = third(site);
     synchronous(site).database.replayStoppedAt = 0;

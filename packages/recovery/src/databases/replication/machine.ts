@@ -10,6 +10,7 @@
 //  6. Data are replaced only by those of the recorded primary, and only if all that they hold is accounted for (overwrite.ts).
 //  7. A failed call kills no server (primary.ts), and no copy is ended for a cause that the others share (hung-disk.ts, last-copy.ts).
 //  8. Data from before a restore are never promoted after it (restore.ts).
+
 import { assert, backOffMs, type Millis } from '@reknit/base';
 import type { Observation } from '../../model/replication-driver.js';
 import type {
@@ -37,6 +38,7 @@ import { detach, follow, followed, replaced, resynced, setAside } from './replic
 import { expectedDataset, reportOf, whyHeld } from './report.js';
 import { beginRestore, continueRestore, noteInstallation } from './restore.js';
 import { asCandidate, startingRole } from './resume.js';
+import { noteReplay } from './stalled-replay.js';
 import { initialState, NEVER, type RoleState, type Term } from './state.js';
 import { Step } from './step.js';
 import { drained } from './switchover.js';
@@ -368,6 +370,7 @@ function observed(step: Step, outcome: Outcome<Observation>, at: Millis): void {
   }
   const [before, observation] = [self.observed?.observation, withScan(step, outcome.result)];
   noteOwnCopy(step, observation);
+  noteReplay(step, observation);
   const outline = (each: Observation | undefined): string =>
     [each?.role, each?.upstream, each?.isStreaming, each?.replicas?.length].join();
   if (outline(before) !== outline(observation)) step.hurry();

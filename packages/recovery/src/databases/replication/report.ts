@@ -12,6 +12,7 @@ import { awaitsRebuild, DISPLACED, isLoading, missingMount } from './own-copy.js
 import { isSuperseded } from './record.js';
 import { isForeign, whyNoResync } from './replica.js';
 import { asCandidate } from './resume.js';
+import { describeStall } from './stalled-replay.js';
 import { NEVER, type Term } from './state.js';
 import { mayBePrimary, type Step } from './step.js';
 import { whyNoAutomaticFailover } from './switchover.js';
@@ -172,7 +173,8 @@ function problemOf(step: Step): Wording | undefined {
     observed?.observation.fault ??
     (term && problemOfPrimary(step, term)) ??
     (restrained && `its data must be rewound, but ${restrained}`) ??
-    ofStore
+    ofStore ??
+    describeStall(step)
   );
 }
 

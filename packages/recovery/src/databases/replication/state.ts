@@ -146,6 +146,8 @@ export interface RoleState {
   /** The position of the recorded primary, as it was last heard. */
   heard: (Reference & Copy & { readonly at: Millis }) | undefined;
   following: { readonly key: string; readonly epoch: number | undefined; readonly at: Millis } | undefined;
+  /** What it has applied, and since when it has had more to apply. */
+  replay: { readonly key: string; readonly applied: number; readonly since: Millis } | undefined;
   resync: 'rewind' | 'clone' | undefined;
   /** A stopped copy tells no position, so its resync rests on the clearance that it got while it ran. */
   clearance: Clearance | undefined;
@@ -213,6 +215,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   promisedAt: now,
   heard: undefined,
   following: undefined,
+  replay: undefined,
   resync: undefined,
   clearance: undefined,
   isNewCopy: false,
