@@ -1,6 +1,7 @@
 // A program waits for the writes of the database in its `dependsOn`, with production agents in virtual time.
+import { failedClosingSteps } from '@reknit/host/agent';
 import { expect, test } from 'vitest';
-import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
+import { inFleet, stepsOf, type VirtualFleet, web } from '../support/virtual-fleet.js';
 import { HOSTS } from '../truth/world.js';
 
 const APP = web('v1', { instances: 1, hosts: ['a'], whenCutOff: undefined, recover: { dependsOn: ['db'] } });
@@ -63,3 +64,52 @@ test('a program that crashes while there is no primary is started again after a 
     expect(await untilServing(fleet)).toSatisfy((ms: number) => ms > 15_000 && ms < 60_000);
     expect(world.databases!.look().primary).toBeUndefined();
   }));
+
+const COPY_MS = 70_000;
+
+const app = (version: string, dependsOn: readonly string[] = []) =>
+  web(version, { instances: 1, whenCutOff: undefined, recover: { dependsOn } });
+
+/** Applies three instances whose copies are slow, and returns once the new version of the program serves. */
+async function addReplicas(fleet: VirtualFleet): Promise<{ readonly applying: ReturnType<VirtualFleet['apply']> }> {
+  const { world } = fleet;
+  const { all } = world.databases!;
+  for (const each of all) each.slowCopyMs = COPY_MS;
+  const applying = fleet.apply({ db: fleet.usual.db!, ...app('v2', ['db']) });
+  await fleet.until(async () => (await fleet.versions()).includes('v2'));
+  expect([world.databases!.look().serves, all.filter(({ isStreaming }) => isStreaming)]).toEqual(['writes', []]);
+  return { applying };
+}
+
+const outcomesOf = (steps: readonly string[]): readonly string[] =>
+  steps.flatMap((step) => /(db|web)-\d .*: (\w+)/.exec(step)?.slice(1).join(' ') ?? []);
+
+test('a rollout changes a program at the first write of its new database, and ends once the replicas stream', () =>
+  inFleet(
+    app('v1'),
+    async (fleet) => {
+      const result = await (await addReplicas(fleet)).applying;
+      expect(fleet.world.databases!.all.filter(({ isStreaming }) => isStreaming)).toHaveLength(2);
+      const outcomes = outcomesOf(stepsOf(result));
+      expect(outcomes.slice(0, 3).sort()).toEqual(['db done', 'db skipped', 'db skipped']);
+      expect([result.rollout?.phase, ...outcomes.slice(3)]).toEqual(['applied', 'web done', 'db done', 'db done']);
+    },
+    { workload: 'postgres' },
+  ));
+
+test('on one machine a program does not wait for added replicas, and keeps running if they cannot be copied', () =>
+  inFleet(
+    undefined,
+    async (fleet) => {
+      const { all } = fleet.world.databases!;
+      await fleet.apply({ db: { ...fleet.usual.db, instances: 1 }, ...app('v1', ['db']) });
+      for (const each of all.slice(1)) each.wipe();
+      const { applying } = await addReplicas(fleet);
+      for (const each of all) each.isDiskFull = !each.isPrimary;
+      const result = await applying;
+      expect(outcomesOf(stepsOf(result))).toEqual(['db skipped', 'db skipped', 'web done', 'db failed', 'db failed']);
+      expect([result.rollout?.phase, await fleet.versions()]).toEqual(['applied', ['v2']]);
+      expect(failedClosingSteps(result.rollout!).map(({ subject }) => subject)).toEqual(['db-2', 'db-3']);
+    },
+    { workload: 'postgres', hosts: ['a'], store: 'members' },
+  ));

@@ -43,6 +43,8 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['a verified instance is done', 'restart', { isOrdered: true }, DONE],
   ['a replica is not done before it streams', 'restart', { ...joining(false), ageMs: 600_000 }, WAIT],
   ['a replica that is being copied is not skipped', 'start', { ...joining(false), state: 'held', ageMs: 600_000 }, WAIT],
+  ['its copy is not waited for if a later step does that', 'start', { ...joining(false), mayJoinLater: true }, SKIPPED],
+  ['a failing copy is not left to a later step', 'start', { ...joining(true), mayJoinLater: true }, WAIT],
   ['a replica that cannot stream fails the step', 'restart', { ...joining(true), ageMs: 31_000 }, FAILED],
   ['a kept copy fails the step before it is restarted', 'restart', { isOutdated: true, ...KEPT }, FAILED],
   ['an exit fails the step, though the instance is back', 'restart', { failure: 'it exited' }, FAILED],

@@ -50,6 +50,8 @@ export class Database {
   repairs = 0;
   upstream: string | undefined;
   isStreaming = false;
+  /** A rewind or a clone takes this much longer. */
+  slowCopyMs = 0;
   replicas: ReplicaSet = { all: [], synchronous: [], isStrict: false };
   /** The length of its log that each connected replica has confirmed. */
   readonly confirmed: Map<string, number> = new Map();

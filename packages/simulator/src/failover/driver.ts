@@ -153,7 +153,7 @@ export class SimulatedDriver implements ReplicationDriver {
       else database.wipe();
       return 'done';
     };
-    return this.#change(copy, 200 + world.random.tail(1000));
+    return this.#change(copy, database.slowCopyMs + 200 + world.random.tail(1000));
   }
 
   setAside(): Promise<void> {

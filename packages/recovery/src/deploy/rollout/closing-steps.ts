@@ -32,6 +32,7 @@ export function planClosingSteps(view: RolloutView, { declaration, rollout }: Ro
       instances.every(({ writes }) => writes?.isVerified !== true);
     return instances
       .filter((each) => !NOT_MEANT_TO_RUN.has(each.state) && (lacksWrite || !(isWell(each) || isCatchingUp(each))))
+      .filter((each) => rollout.steps?.some(({ subject, outcome }) => subject === each.subject && outcome === 'failed') !== true)
       .map(({ subject }): Step => ({ action: 'probe', subject, isClosing: true }));
   });
 }

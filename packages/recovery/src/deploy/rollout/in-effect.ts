@@ -1,7 +1,7 @@
 // Computes the components that the driver is told while a rollout is under way. The engine starts whatever the driver knows, so
 // the dependants of a job keep their previous declaration until the job's step has an outcome.
 import type { Component, ComponentRules, Declaration } from './components.js';
-import { openSteps, type RolloutRecord } from './record.js';
+import { awaitedSteps, type RolloutRecord } from './record.js';
 import { pinnedComponent } from './releases.js';
 
 export function componentsInEffect<Declared extends Declaration>(
@@ -10,7 +10,7 @@ export function componentsInEffect<Declared extends Declaration>(
 ): readonly Declared['components'][number][] {
   // `reknit up` runs the file that it is given, so it never runs a part of another.
   if (rollout?.phase !== 'applying' || rollout.onFailure !== 'restore' || previous === undefined) return components;
-  const open = openSteps(rollout).map(({ subject }) => subject);
+  const open = awaitedSteps(rollout).map(({ subject }) => subject);
   const whole = rollout.isOfFleet === true ? fleet : undefined;
   const all = whole?.declaration.components ?? components;
   // The engine waits for a new dependency only if that is on its own host.

@@ -31,6 +31,7 @@ import {
   inheritedFrom,
   isRemoval,
   isUnderWay,
+  leavesInForce,
   NO_STAMP,
   type Rollout,
   type RolloutRecord,
@@ -351,7 +352,7 @@ export class RolloutMachine {
     const text = `revision ${rollout.revision}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
     const log: Effect = { kind: 'log', level: outcome === 'failed' ? 'warn' : 'info', text, subject };
     this.#dropAttempt();
-    const goesOn = outcome !== 'failed' || (step.isClosing === true && rollout.cancelledBy === undefined);
+    const goesOn = outcome !== 'failed' || (rollout.cancelledBy === undefined && leavesInForce(this.#rollout));
     if (goesOn) return [log, ...this.#journal(rollout), ...this.#startStep(view)];
     const previous = this.#wayBack(view);
     if (previous === undefined) return [log, ...this.#finish(rollout, 'failed'), ...this.#undrainLate(view)];

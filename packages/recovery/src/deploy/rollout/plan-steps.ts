@@ -3,6 +3,7 @@
 import type { Component, ComponentRules, InstanceDrift } from './components.js';
 import { withHandOvers } from './database-changes.js';
 import type { Change, Step } from './record.js';
+import { secondLooksAfter } from './second-looks.js';
 
 export interface Situation {
   readonly before: readonly Component[];
@@ -51,7 +52,8 @@ export function planSteps(rules: ComponentRules, situation: Situation): readonly
       ...stepsOf('reload', touched('reloaded')),
     ];
   });
-  const ordered = [...removals.filter(makesRoom), ...updates, ...removals.filter((step) => !makesRoom(step))];
+  const secondLooks = secondLooksAfter(updates, after);
+  const ordered = [...removals.filter(makesRoom), ...updates, ...secondLooks, ...removals.filter((step) => !makesRoom(step))];
   const steps = withHandOvers(ordered, after, primaries ?? new Set());
   return [...steps.filter(makesRoom), ...steps.filter((step) => !makesRoom(step))];
 }

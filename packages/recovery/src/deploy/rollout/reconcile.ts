@@ -17,6 +17,8 @@ export interface StepView {
   readonly restraint?: string | undefined;
   readonly hasOpenIncident: boolean;
   readonly joining?: SubjectStatus['joining'];
+  /** Its database takes writes, and a later step waits for it to join. */
+  readonly mayJoinLater?: boolean | undefined;
   /** It is the last instance of its database in this rollout, and the database takes no writes. */
   readonly awaitsFirstWrite?: boolean | undefined;
   /** It is held back until a database that it depends on takes writes. */
@@ -92,7 +94,14 @@ export function reconcile(step: Step, view: StepView): Decision {
   if (isRemoval(step)) return remove(step, view);
   if (isWriteCheck(step) && view.failure === undefined) return { kind: 'finish', outcome: 'done' };
   if (awaitsDatabase(step, view)) return WAIT;
-  return (view.isJob ? withoutRun(step, view) : undefined) ?? bringUpToDate(step, view);
+  return (view.isJob ? withoutRun(step, view) : undefined) ?? leaveForLater(view) ?? bringUpToDate(step, view);
+}
+
+/** A replica that has a problem gets its usual time first, so that no program is changed for a rollout that is about to fail. */
+function leaveForLater({ mayJoinLater, joining, failure, isOutdated, hasOpenIncident }: StepView): Decision | undefined {
+  if (mayJoinLater !== true || joining?.isFailing !== false || failure !== undefined || isOutdated || hasOpenIncident)
+    return undefined;
+  return skipped(`it is verified after the programs that use its database (${joining.text})`);
 }
 
 /** The later steps may start programs that use a new database, and an order does not wait for their dependencies. */

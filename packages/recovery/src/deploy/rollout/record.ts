@@ -4,6 +4,7 @@
 import type { ProcessIdentity } from '@reknit/runtime';
 import { isFilePath } from '../../model/changes.js';
 import type { RootCause } from '../../model/root-cause.js';
+import { componentOf } from '../../model/subject.js';
 import type { Component, ComponentRules, Declaration } from './components.js';
 
 /** All that is durable. It is written as a whole, so its parts change together or not at all. */
@@ -192,9 +193,39 @@ export const isRemoval = ({ action }: Step): boolean => action === 'remove' || a
 export const leavingSubjects = (rollout: Rollout | undefined): readonly string[] =>
   (rollout?.steps ?? []).filter((step) => isRemoval(step) && step.outcome === undefined).map(({ subject }) => subject);
 
-/** Gives the current step its outcome. */
+const isSameStart = (one: Step, other: Step): boolean =>
+  one.action === 'start' && other.action === 'start' && one.subject === other.subject && one.isRestoring === other.isRestoring;
+
+/** It repeats the start of a database's instance, as second-looks.ts plans it. */
+export const isSecondLook = (step: Step, steps: readonly Step[]): boolean =>
+  steps.slice(0, steps.indexOf(step)).some((earlier) => isSameStart(earlier, step));
+
+/** Returns the second look of the first step that has no outcome. */
+export function secondLookAhead(steps: readonly Step[]): Step | undefined {
+  const [current, ...later] = steps.filter(({ outcome }) => outcome === undefined);
+  return current && later.find((step) => isSameStart(current, step));
+}
+
+/** Returns the open steps for which dependants wait. */
+export const awaitedSteps = (rollout: Rollout): readonly Step[] =>
+  openSteps(rollout).filter((step) => !isSecondLook(step, rollout.steps ?? []));
+
+/**
+ * Whether a failure of the current step leaves the declaration in force. By a second look, programs may have used it for hours. But
+ * an instance must not leave for a replica that has not come.
+ */
+export function leavesInForce(rollout: Rollout): boolean {
+  const step = currentStep(rollout);
+  if (step === undefined || step.isClosing === true) return step !== undefined;
+  const isFollowed = rollout.phase === 'applying' && rollout.onFailure === 'restore' && rollout.isCatchUp !== true;
+  const replacesAnother = leavingSubjects(rollout).some((subject) => componentOf(subject) === componentOf(step.subject));
+  return isFollowed && !replacesAnother && isSecondLook(step, rollout.steps ?? []);
+}
+
+/** Gives the current step its outcome. An instance that is verified needs no second look. */
 export function withOutcome(rollout: Rollout, finished: Step): Rollout {
-  const { steps = [] } = rollout;
+  const spared = finished.outcome === 'done' ? secondLookAhead(rollout.steps ?? []) : undefined;
+  const steps = (rollout.steps ?? []).filter((step) => step !== spared);
   const at = steps.findIndex(({ outcome }) => outcome === undefined);
   return { ...rollout, steps: at < 0 ? [...steps, finished] : steps.with(at, finished) };
 }

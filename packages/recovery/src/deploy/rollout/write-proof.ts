@@ -7,7 +7,7 @@ import type { SubjectStatus } from '../../report/status.js';
 import type { Declaration } from './components.js';
 import type { RolloutView } from './contract.js';
 import type { StepView } from './reconcile.js';
-import { type Change, isRemoval, type Rollout, type Step } from './record.js';
+import { awaitedSteps, type Change, isRemoval, isSecondLook, type Rollout, type Step, secondLookAhead } from './record.js';
 
 /** The datasets that must take a write, by component. */
 type Datasets = ReadonlyMap<string, string>;
@@ -46,7 +46,8 @@ export function withWriteChecks(
     const dataset = datasets.get(component.name);
     const subject = dataset && witnessAmong(view, view.rules.subjectsOf(component));
     if (dataset === undefined || subject === undefined) return steps;
-    const isOwn = (step: Step): boolean => componentOf(step.subject) === component.name;
+    // A second look may be dropped, and comes after the dependants.
+    const isOwn = (step: Step): boolean => componentOf(step.subject) === component.name && !isSecondLook(step, steps);
     const at = steps.findLastIndex((step) => when === 'last' || isOwn(step) || step.action === 'make-room');
     const last = steps[at];
     return last !== undefined && isOwn(last) && !isRemoval(last) && last.action !== 'probe'
@@ -68,13 +69,15 @@ export const writeWithinMs = (leaseMs: Millis = 0, failAfterMs: Millis = 0): Mil
 export function databaseView(
   { subject, joining, writes, coded }: SubjectStatus,
   { replication, hosts }: Policy,
-  { steps = [], isOfFleet }: Rollout,
-): Pick<StepView, 'joining' | 'awaitsFirstWrite' | 'awaitsDatabase'> {
-  const remaining = steps.filter((step) => step.outcome === undefined && componentOf(step.subject) === componentOf(subject));
+  rollout: Rollout,
+): Pick<StepView, 'joining' | 'mayJoinLater' | 'awaitsFirstWrite' | 'awaitsDatabase'> {
+  const { steps = [], isOfFleet } = rollout;
+  const remaining = awaitedSteps(rollout).filter((step) => componentOf(step.subject) === componentOf(subject));
   // A host that is changed alone may lack the other instances for a long time.
   const isComplete = replication !== undefined && (hosts === undefined || isOfFleet === true) && remaining.length <= 1;
   return {
     joining,
+    mayJoinLater: writes?.isVerified === true && secondLookAhead(steps) !== undefined,
     awaitsFirstWrite: isComplete && writes?.isVerified !== true,
     awaitsDatabase: coded?.heldBy?.some(({ code }) => code === 'restraint.dependency-read-only'),
   };
