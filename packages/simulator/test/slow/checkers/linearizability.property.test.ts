@@ -48,9 +48,28 @@ describe('the checker and the definition', () => {
   it('agree where values repeat and so do not tell their writer', () => {
     fc.assert(
       fc.property(seeds, fc.boolean(), (seed, previous) => agree(small(seed, 2, previous))),
-      // Of two comparisons without revisions the one that expected less came later.
-      { numRuns: 1500, examples: [[1_732_041_867, true]] },
+      { numRuns: 1500 },
     );
+  });
+
+  it('agree where, of two comparisons without revisions, the one that expected less must come later', () => {
+    const seen = { kind: 'value', value: 'v1', modRevision: 2 } as const;
+    const ok = (wrote: boolean, revision: number) => ({ kind: 'ok', wrote, revision, seen }) as const;
+    const lost = { kind: 'unknown', reason: 'timed out' } as const;
+    const rows = [
+      [0, 'cas', 'v1', 0, [0, 4], lost],
+      [2, 'get', undefined, 0, [1, 2], ok(false, 2)],
+      [2, 'cas', 'v0', 2, [3, 8], ok(true, 3)],
+      [0, 'cas', 'v1', 3, [5, 7], ok(true, 4)],
+      [1, 'delete', undefined, 0, [6, 10], lost],
+      [0, 'put', 'v0', 0, [9, 11], lost],
+    ] as const;
+    const operations = rows.map(([client, kind, value, expected, [from, to], outcome], id) => ({
+      ...{ id, client, kind, key: 'k0', value, expected, consistency: 'linearizable', outcome },
+      ...{ invokeEvent: from, invokedAt: from, returnEvent: to, returnedAt: to },
+    })) as Operation[];
+    expect(isLinearizableByValue(withoutRevisions(operations))).toBe(true);
+    agree(operations);
   });
 
   it('agree that the few operations which explain a violation are one by themselves', () => {
