@@ -284,9 +284,13 @@ describe('failures', () => {
 
   test('a write that nobody answers in time is unknown; the server was told the time', async () => {
     const contexts: CallContext[] = [];
-    const member = await newMember({ [PUT]: (_request, context) => contexts.push(context) });
-    const error = await failureOf(newClient([member.endpoint]).kv.put({ key: 'k' }, { timeoutMs: 80 }));
+    const member = await newMember({ [RANGE]: answersRange, [PUT]: (_request, context) => contexts.push(context) });
+    const { kv } = newClient([member.endpoint]);
+    // The write must not spend its time on connecting, or it counts as refused.
+    await kv.range({ key: 'k' });
+    const error = await failureOf(kv.put({ key: 'k' }, { timeoutMs: 80 }));
     expect([error.code, error.outcome]).toEqual([Code.deadlineExceeded, 'unknown']);
+    await expect.poll(() => contexts).toHaveLength(1);
     expect(contexts[0]?.timeout).toBeLessThanOrEqual(80);
   });
 

@@ -9,6 +9,7 @@ import {
 } from '@reknit/etcd-api';
 import { type Method, Status, type UnaryHandler } from '@reknit/grpc';
 import { type BoundGrpcServer, createFramedServer } from '@reknit/grpc/node';
+import { freePortBlock } from '../../../tests/support/ports.js';
 
 export const RANGE = '/etcdserverpb.KV/Range';
 export const PUT = '/etcdserverpb.KV/Put';
@@ -52,9 +53,7 @@ export async function startMember(
   return { endpoint: server.boundAddresses[0]!, seen: (path) => counts.get(path) ?? 0, stop: () => server.close(0) };
 }
 
-/** An address where nobody listens. */
+/** An address where nobody listens. A port of the kernel's choice would not do: the next server of any test may get it. */
 export async function deadEndpoint(): Promise<string> {
-  const member = await startMember();
-  await member.stop();
-  return member.endpoint;
+  return `127.0.0.1:${await freePortBlock(1)}`;
 }

@@ -109,7 +109,8 @@ test('the server itself answers a call whose deadline has passed, and tells the 
     headers: { 'grpc-timeout': '50m' },
   });
   expect([Number(status), message]).toEqual([Status.deadlineExceeded, 'context deadline exceeded']);
-  expect(performance.now() - started).toBeGreaterThanOrEqual(50);
+  // A timer counts from the last whole millisecond.
+  expect(performance.now() - started).toBeGreaterThan(49);
   expect(await cancelled.promise).toBe(50);
 });
 

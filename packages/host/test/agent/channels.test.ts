@@ -10,6 +10,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { RefusalError } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import { expect, onTestFinished, test } from 'vitest';
+import { freePortBlock } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { AgentChannels } from '../../src/agent/channels/agent-channels.js';
 import { startHeartbeat } from '../../src/agent/channels/heartbeat.js';
@@ -29,7 +30,6 @@ function fileWith(content: string | Buffer): { readonly file: string } {
 interface Receiver {
   readonly url: string;
   readonly got: { readonly line: string; readonly headers: IncomingHttpHeaders; readonly body: string }[];
-  readonly close: () => void;
 }
 
 /** A path such as `/307?to=URL` is answered with that status and location, and any other with 200. */
@@ -41,9 +41,8 @@ async function receiver(): Promise<Receiver> {
     response.writeHead(Number(status), `about ${request.url}`, { location }).end(request.url);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const close = (): void => server.close().closeAllConnections();
-  onTestFinished(close);
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, got, close };
+  onTestFinished(() => server.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, got };
 }
 
 test('a webhook takes its URL and headers from variables and files, and follows a rotated file', async () => {
@@ -120,8 +119,8 @@ test('a redirect that keeps the page is followed, but not for ever, and headers 
 });
 
 test('a test tries every entry, and its reasons quote neither the URL nor the server', async () => {
-  const [{ url, got }, gone] = [await receiver(), await receiver()];
-  gone.close();
+  const { url, got } = await receiver();
+  const gone = { url: `http://127.0.0.1:${await freePortBlock(1)}` };
   const results = await testPages(
     [
       { webhook: `${url}/401/hidden` },
