@@ -7,9 +7,10 @@ import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { areAgentsUpgraded, changeAccessState, hostAddresses, readAccessState, resolveHosts } from './access-state.js';
 import type { Check, Inspected } from './check.js';
 import { majorOf } from './data-directory.js';
-import { AGENT_USER, matchesVerifier, REPLICATION_USER, slotOf, sqlText } from './names.js';
+import { AGENT_USER, REPLICATION_USER, slotOf, sqlText } from './names.js';
 import { AGENT_ROLE, DROP_OLD_TABLE, HAS_GRANTS, replicationGrants } from './roles.js';
 import type { Site } from './site.js';
+import { matchesVerifier } from './verifier.js';
 
 const RESOLVE_EVERY_MS: Millis = 30_000;
 
@@ -66,7 +67,7 @@ async function wrongPassword({ site, server, status, call }: Inspected): Promise
     `select rolpassword as verifier from pg_authid where rolname = '${REPLICATION_USER}' and rolpassword is not null`,
     call,
   );
-  if (role === undefined || matchesVerifier(role.verifier, REPLICATION_USER, site.password(REPLICATION_USER))) return [];
+  if (role === undefined || (await matchesVerifier(role.verifier, REPLICATION_USER, site.password(REPLICATION_USER)))) return [];
   return [
     `REPLICATION_PASSWORD is not the password of ${REPLICATION_USER} ${WHITE_SPACE_HINT}, so replicas cannot reconnect: correct the env file, or run  \\password ${REPLICATION_USER}  in psql on the primary`,
   ];

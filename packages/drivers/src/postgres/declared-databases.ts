@@ -7,8 +7,9 @@ import type { Call } from '@reknit/recovery';
 import type { Findings, Inspected } from './check.js';
 import { type DeclaredDatabase, declaredDatabases, ownerPassword } from './database-fields.js';
 import { LocalServer, NotUp } from './local-server.js';
-import { scramVerifier, sqlText } from './names.js';
+import { sqlText } from './names.js';
 import type { Site } from './site.js';
+import { newVerifier } from './verifier.js';
 
 /** Before version 15, the creation of a database takes two checkpoints. */
 const CREATE_MS: Millis = 30_000;
@@ -85,7 +86,7 @@ export class DeclaredDatabases {
     const { name, owner } = database;
     try {
       if (!roles.includes(owner)) {
-        const verifier = scramVerifier(ownerPassword(database, this.#site.instance.launch().env));
+        const verifier = await newVerifier(owner, ownerPassword(database, this.#site.instance.launch().env));
         await server.query(`create role "${owner}" login password ${sqlText(verifier)}`, call, CREATE_MS);
       }
       await server.query(`create database "${name}" owner "${owner}"`, call, CREATE_MS);

@@ -11,11 +11,12 @@ import { separateCopy } from './backup/archive-command.js';
 import { writeSettings } from './configuration.js';
 import { majorOf, managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation } from './data-directory.js';
 import { MB } from './layout.js';
-import { matchesVerifier, REPLICATION_USER, SUPERUSER, scramVerifier, sqlText } from './names.js';
+import { REPLICATION_USER, SUPERUSER, sqlText, type User } from './names.js';
 import { replaceData } from './replace-data.js';
 import { AGENT_ROLE, ensureRole, replicationGrants } from './roles.js';
 import { runSingleUser } from './single-user.js';
 import type { Site } from './site.js';
+import { matchesVerifier, newVerifier } from './verifier.js';
 
 /** A new cluster takes 40 MB, and needs room for more WAL. */
 const NEW_CLUSTER_BYTES: number = 80 * MB;
@@ -43,7 +44,7 @@ async function create(site: Site, call: Call): Promise<void> {
     await tools.run('initdb', ['-D', staging, ...options], { env: { LANG: 'C.UTF-8', ...Object.fromEntries(locale) } });
     layout.write(join(staging, 'pg_hba.conf'), ACCESS);
     writeSettings(site, { data: staging });
-    const statements = [...superuserStatements(site), ...roleStatements(site, staging, call)];
+    const statements = [...(await superuserStatements(site)), ...(await roleStatements(site, staging, call))];
     await runSingleUser(tools, layout, { data: staging, statements });
   });
 }
@@ -58,12 +59,15 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
   writeSettings(site, { data, base: found.settings });
   const question = `select 'stored:' || rolpassword from pg_authid where rolname = ${sqlText(SUPERUSER)}`;
   const stored = /"stored:([^"]+)"/.exec(await runSingleUser(tools, layout, { data, statements: [question] }))?.[1];
-  if (stored !== undefined && !matchesVerifier(stored, SUPERUSER, site.password(SUPERUSER)))
+  if (stored !== undefined && !(await matchesVerifier(stored, SUPERUSER, site.password(SUPERUSER))))
     throw new Error(
       `POSTGRES_PASSWORD is not the password of the user postgres in ${data} ${WHITE_SPACE_HINT}: correct it in the env file`,
     );
   // A password would open the superuser to whoever the rules ask for one. Only older agents need that.
-  const statements = [...(areAgentsUpgraded(call) ? [] : superuserStatements(site)), ...roleStatements(site, data, call)];
+  const statements = [
+    ...(areAgentsUpgraded(call) ? [] : await superuserStatements(site)),
+    ...(await roleStatements(site, data, call)),
+  ];
   await runSingleUser(tools, layout, { data, statements });
   adoptConfiguration(layout, found);
   // They replace another database, as after pg_upgrade. That one keeps its history, and they begin their own like a copy.
@@ -74,14 +78,16 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
   renewIncarnation(layout);
 }
 
-const superuserStatements = (site: Site): readonly string[] => [
+const verifierOf = async (site: Site, user: User): Promise<string> => sqlText(await newVerifier(user, site.password(user)));
+
+const superuserStatements = async (site: Site): Promise<readonly string[]> => [
   ensureRole(SUPERUSER),
-  `alter role ${SUPERUSER} login superuser replication password ${sqlText(scramVerifier(site.password(SUPERUSER)))}`,
+  `alter role ${SUPERUSER} login superuser replication password ${await verifierOf(site, SUPERUSER)}`,
 ];
 
-export const roleStatements = (site: Site, data: string, call: Call): readonly string[] => [
+export const roleStatements = async (site: Site, data: string, call: Call): Promise<readonly string[]> => [
   ensureRole(REPLICATION_USER),
-  `alter role ${REPLICATION_USER} login replication password ${sqlText(scramVerifier(site.password(REPLICATION_USER)))}`,
+  `alter role ${REPLICATION_USER} login replication password ${await verifierOf(site, REPLICATION_USER)}`,
   // A restored backup says what its archive lacked long ago.
   writingLedger(null),
   ...replicationGrants(majorOf(data)),

@@ -1,5 +1,5 @@
 // The names and passwords that Reknit uses in a server, and how text is quoted for it.
-import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import type { Peer } from '@reknit/recovery';
 
 export const SUPERUSER = 'postgres';
@@ -41,19 +41,3 @@ export const connectionString = (values: Readonly<Record<string, string | number
   Object.entries(values)
     .map(([name, value]) => `${name}='${`${value}`.replace(/['\\]/g, '\\$&')}'`)
     .join(' ');
-
-const SCRAM_ITERATIONS = 4096;
-
-/** Computes what the server stores for a password (RFC 5803), so that the password itself enters no statement. */
-export function scramVerifier(password: string, salt: Buffer = randomBytes(16), iterations: number = SCRAM_ITERATIONS): string {
-  const salted = pbkdf2Sync(password.normalize('NFKC'), salt, iterations, 32, 'sha256');
-  const key = (purpose: string): Buffer => createHmac('sha256', salted).update(purpose).digest();
-  const stored = createHash('sha256').update(key('Client Key')).digest('base64');
-  return `SCRAM-SHA-256$${iterations}:${salt.toString('base64')}$${stored}:${key('Server Key').toString('base64')}`;
-}
-
-export function matchesVerifier(verifier: string, user: User, password: string): boolean {
-  const [, iterations, salt] = /^SCRAM-SHA-256\$(\d+):([^$]+)\$/.exec(verifier) ?? [];
-  if (salt !== undefined) return scramVerifier(password, Buffer.from(salt, 'base64'), Number(iterations)) === verifier;
-  return verifier === `md5${createHash('md5').update(`${password}${user}`).digest('hex')}`;
-}

@@ -138,7 +138,7 @@ async function stage(job: PlaceJob, source: Source, dataset: string, check: Chec
       await check(scratch);
       origins = await countOrigins(scratch);
       // The replicas log in with the password of today.
-      await runScript(scratch, roleStatements(site, data, call).join(';\n'));
+      await runScript(scratch, (await roleStatements(site, data, call)).join(';\n'));
     });
     await keepConfiguration(site, data);
     requireOriginLimit(site, data, origins);
