@@ -1,4 +1,5 @@
 // A database on a single machine is fenced only if it has another instance, with a production agent in virtual time.
+import { rollBack } from '@reknit/operations/apply';
 import { expect, test } from 'vitest';
 import { inFleet, type VirtualFleet } from '../support/virtual-fleet.js';
 
@@ -34,3 +35,19 @@ test('an only instance outlives its agent, is fenced once it has a replica, and 
     },
     { hosts: ['a'], store: 'members', workload: 'postgres' },
   ));
+
+test('a database that is removed and comes back by a rollback has not crashed', () => {
+  const idle = { idle: { driver: 'process', command: ['sleep', '1'] } };
+  return inFleet(
+    { ...idle, ...database(1) },
+    async (fleet) => {
+      const from = fleet.log.length;
+      await fleet.apply(idle);
+      await fleet.world.wait(3000);
+      expect((await fleet.run((options) => rollBack(undefined, options))).rollout?.phase).toBe('applied');
+      await fleet.settled();
+      expect(fleet.log.slice(from).filter((line) => /crash|is gone|has exited/.test(line))).toEqual([]);
+    },
+    { hosts: ['a'], store: 'members', workload: 'postgres' },
+  );
+});
