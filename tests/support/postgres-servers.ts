@@ -118,7 +118,7 @@ export class Instance {
 
   spawn([program = '', ...args]: readonly string[]): void {
     const log = openSync(join(this.directory, `${this.self.subject}.log`), 'a');
-    this.#child = spawn(program, args, { cwd: this.directory, env: this.env, ...ACCOUNT.ids, stdio: ['ignore', log, log] });
+    this.#child = spawn(program, args, { cwd: this.directory, env: this.env, ...this.account.ids, stdio: ['ignore', log, log] });
     closeSync(log);
   }
 

@@ -2,10 +2,19 @@
 // will not do: they lack `hba:` and the archive, and an adopted one may name the synchronous replicas of its former manager.
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
+import { guardedFs as fs } from '../files/guarded-fs.js';
 import { readRules } from './access-rules.js';
 import { readSettings, settingsText } from './config-file.js';
 import { configFile, defaults, inheritable, userSettings, valuesOf } from './configuration.js';
+import type { Layout } from './layout.js';
 import type { Site } from './site.js';
+
+/** The packages of Debian and Red Hat put the socket here, where only the user `postgres` may write. */
+const PACKAGED_SOCKETS = '/var/run/postgresql';
+
+/** For any other user it names the default of PostgreSQL's own builds. */
+const socketsFor = ({ uid }: Layout): Readonly<Record<string, string>> =>
+  attempt(() => fs.statSync(PACKAGED_SOCKETS).uid) === uid ? {} : { unix_socket_directories: '/tmp' };
 
 /** It comes after the server's own files are written. A full disk must not prevent a start. */
 export function writeStandalone({ layout, instance }: Site): void {
@@ -20,7 +29,7 @@ export function writeStandalone({ layout, instance }: Site): void {
     layout.makeDirectory(directory);
     layout.write(
       join(directory, 'postgresql.conf'),
-      settingsText(new Map([...Object.entries(defaults(layout)), ...chosen, ...kept])),
+      settingsText(new Map([...Object.entries({ ...defaults(layout), ...socketsFor(layout) }), ...chosen, ...kept])),
     );
     writeRules('pg_hba.conf', instance.settings.hba);
     writeRules('pg_ident.conf');
