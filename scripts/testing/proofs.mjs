@@ -46,7 +46,7 @@ const TABLE = {
   'packages/drivers/src/kinds': 'drivers/kinds/expand-kind tests/slow/new-kind',
   'packages/drivers/src/node': 'drivers/conformance host/agent/agent',
   'packages/drivers/src/postgres':
-    'tests/peers/postgres-databases tests/peers/postgres-driver tests/peers/postgres-scan tests/peers/postgres-settings tests/peers/postgres-used',
+    'tests/peers/postgres-databases tests/peers/postgres-driver tests/peers/postgres-passwords tests/peers/postgres-scan tests/peers/postgres-settings tests/peers/postgres-used',
   'packages/drivers/src/postgres/archive': 'tests/peers/postgres-archive',
   'packages/drivers/src/postgres/backup': 'tests/peers/postgres-backup',
   'packages/drivers/src/probes': 'drivers/declared-commands drivers/process-driver host/agent/health',
@@ -71,6 +71,7 @@ const TABLE = {
   'packages/host/src/agent/desired': 'tests/slow/edits tests/slow/fleet-rollout tests/slow/rollback tests/slow/withdrawn',
   'packages/host/src/agent/gossip': 'host/agent/gossip/agents host/agent/gossip/gossip',
   'packages/host/src/agent/observe': 'host/agent/observe/traces tests/peers/prometheus',
+  'packages/host/src/agent/passwords': 'tests/e2e/passwords',
   'packages/host/src/agent/remote': 'tests/e2e/dashboard-fleet tests/slow/remote-jobs',
   'packages/host/src/auth': 'tests/peers/etcdctl-auth',
   'packages/host/src/backup': 'host/backup/verify-backup tests/e2e/backup-raft',

@@ -58,7 +58,7 @@ test('missing binaries and a missing password are named', async () => {
 test('a wrong password is named, and not shown', async () => {
   other.env.REPLICATION_PASSWORD = 'wrong-secret';
   await expect(other.resync(primary, 'clone')).rejects.toThrow(
-    /^[\d.:]+ refuses the password of the user reknit_replication \(trailing white space .*\): correct REPLICATION_PASSWORD in the env file$/,
+    /^[\d.:]+ refuses the password of the user reknit_replication \(trailing white space .*\): correct REPLICATION_PASSWORD in the env file, or set it with {2}reknit passwords db --set$/,
   );
   expect(primary.log).not.toContain('wrong-secret');
 });

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { instantiate, KINDS } from '@reknit/drivers';
+import { changedFields, instantiate, KINDS } from '@reknit/drivers';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../tests/support/ports.js';
@@ -148,4 +148,15 @@ describe('the proxy', () => {
     await requireFreeForComponents(on('b', file), () => false);
     await expect(requireFreeForComponents(on('a', file), () => false)).rejects.toThrow('db-proxy needs it');
   });
+});
+
+test.each([
+  ['postgres', 'SHOP_PASSWORD', 'new', 'refresh'],
+  ['postgres', 'SHOP_PASSWORD', '', 'restart'],
+  ['postgres', 'TZ', 'new', 'restart'],
+  ['redis', 'REDIS_PASSWORD', 'new', 'restart'],
+])('for %s, a change of %s in env to "%s" costs a %s', (driver, name, value, cost) => {
+  const db = { driver, data: 'var', ...(driver === 'postgres' && { databases: ['shop'] }) };
+  const [before, after] = ['old', value].map((each) => fileOf({ components: { db: { ...db, env: { [name]: each } } } }));
+  expect(changedFields(before!.components[0]!, after!.components[0]!)).toEqual([{ name: `env.${name}`, cost }]);
 });

@@ -62,6 +62,7 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
       'switchover db',
       'switchover cache',
       'copies db',
+      'passwords db',
       'host drain b',
       'host undrain b',
       'rebalance',

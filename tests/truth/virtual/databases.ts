@@ -76,6 +76,12 @@ export class Databases {
       driverOf,
       checkDisk: (subject) => driverOf(subject).checkDisk(),
       reload: async () => 'needs-restart',
+      passwordsOf: () => ({
+        declared: [],
+        areTakenAtStart: false,
+        compare: async () => ({ isSettable: false, users: [] }),
+        set: async () => undefined,
+      }),
       close: () => undefined,
     };
   }

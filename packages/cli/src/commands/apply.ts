@@ -4,7 +4,16 @@ import { join, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { failedClosingSteps, originIn } from '@reknit/host/agent';
 import { CHANGE, type ChangeOptions, type ChangeResult, makeChange, NoCommonRollout } from '@reknit/operations/apply';
-import { failureOfChange, followRollout, nearbyFleetFolder, readAgentConfig, refreshed, task } from '@reknit/operations/cluster';
+import {
+  differingPasswords,
+  failureOfChange,
+  followRollout,
+  nearbyFleetFolder,
+  readAgentConfig,
+  refreshed,
+  task,
+  warningsOfPasswords,
+} from '@reknit/operations/cluster';
 import { formatElapsed, invalidError, sleep } from '@reknit/operations/common';
 import { pauseAfter } from '@reknit/operations/fleet';
 import * as v from 'valibot';
@@ -151,8 +160,11 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   const result = await changeOnHost(change, flags);
   const { dataDir, rollout, hosts, behind } = result;
   if (rollout !== undefined) showOutcome(terminal, rollout, { isVerbose: flags.verbose });
-  if (flags.forAllFrom === undefined) printDocument(flags, result);
-  else for (const host of hosts) printDocument(flags, partOf(result, host), host.host);
+  const passwords = ['apply', 'rollback'].includes(change.kind) ? await differingPasswords(flags.remote ?? dataDir) : [];
+  for (const warning of warningsOfPasswords(passwords)) note(terminal, warning);
+  const shown = { ...result, ...(passwords.length > 0 && { differingPasswords: passwords }) };
+  if (flags.forAllFrom === undefined) printDocument(flags, shown);
+  else for (const host of hosts) printDocument(flags, partOf(shown, host), host.host);
   const later = rollout?.onFailure === 'stop' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
   for (const { host, reason } of behind)
     createTerminal(process.stderr).line(`reknit: host ${host} is left out: ${reason}.${later}`);

@@ -1,4 +1,4 @@
-// Declares `reknit logs`, `stop`, `start`, `exec`, `switchover` and `copies`. Their code is loaded when they run.
+// Declares `reknit logs`, `stop`, `start`, `exec`, `switchover`, `copies` and `passwords`. Their code is loaded when they run.
 import { invalidError } from '@reknit/operations/common';
 import type { ReknitCommand } from '../command.js';
 import { moment, whole } from '../flag-values.js';
@@ -98,4 +98,18 @@ export function addInstances(program: ReknitCommand): void {
     .examples('copies db', 'copies db --discard db-2 --yes')
     .routes()
     .runs(async (name, options) => (await import('./copies.js')).copies(name, options));
+  program
+    .command('passwords')
+    .summary('Compare and set the declared passwords of a database')
+    .description(
+      'Shows whether the servers have the passwords that the env files of their hosts declare. With --set they get them, without a restart; that is refused while the hosts declare different ones. A user without a password stays without one, and open sessions go on. Exit code 0: none differs; 1: one differs, or the change was refused; 3: no agent answers.',
+    )
+    .argument('<name>', 'a component with  driver: postgres  or  driver: redis')
+    .option('--set', 'give the servers the declared passwords')
+    .option('--force', 'with --set, go on without the hosts and the servers that do not answer')
+    .locates()
+    .json('passwords')
+    .examples('passwords db', 'passwords db --set')
+    .routes()
+    .runs(async (name, options) => (await import('./passwords.js')).passwords(name, options));
 }

@@ -34,6 +34,9 @@ export const AGENT_OUTPUTS = {
       'It is applying only after restart --no-wait. It is failed too if the declaration is in force, but a closing step has failed.',
     ),
     cancelledBy: v.optional(text()),
+    differingPasswords: v.optional(
+      described(COMMANDS['differing-passwords'].result, 'The declared passwords that a database lacks; see reknit passwords.'),
+    ),
     host: v.optional(text('The rollout of a fleet prints one document for each host that has answered.')),
     keyspaces: v.optional(texts('The sharded keyspaces that were created, or would be without --dry-run.')),
     store: v.optional(texts('The endpoints of the existing etcd, if fleet.store was changed, or would be without --dry-run.')),
@@ -136,5 +139,6 @@ export const AGENT_OUTPUTS = {
     ]),
   ),
   copies: document('reknit copies --json', '', { component: text(), ...COMMANDS.copies.result.entries }),
+  passwords: document('reknit passwords --json', '', { component: text(), ...COMMANDS.passwords.result.entries }),
   why: document('reknit why --json', '', { source: SOURCE, ...COMMANDS.why.result.entries }),
 };

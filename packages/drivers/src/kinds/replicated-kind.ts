@@ -5,6 +5,7 @@ import type { BackedUpDriver, Call, Peer, ReplicationMode } from '@reknit/recove
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import type { DatabaseUpdate } from '@reknit/recovery/rollout';
 import type { Launch } from '../process/launch.js';
+import type { Account, ServerPasswords } from './declared-passwords.js';
 import type { ComponentKind } from './kind.js';
 
 export interface ReplicatedInstance<Settings> {
@@ -27,6 +28,7 @@ export interface ReplicatedInstance<Settings> {
 }
 
 export interface DatabaseDriver<Settings> extends BackedUpDriver {
+  readonly passwords: ServerPasswords;
   /**
    * Makes the running server use `instance.settings`, and checks that it does. It is idempotent, and may run beside any other call.
    * Unless it ends with `done`, the settings are changed back and it is called again.
@@ -43,6 +45,8 @@ export interface ClientCommand {
   readonly inherited: NodeJS.ProcessEnv;
 }
 
+export type ClientTarget<Settings> = Pick<ReplicatedInstance<Settings>, 'self' | 'settings' | 'launch'>;
+
 export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
   readonly replication: {
     /** The first one is the default. */
@@ -57,6 +61,10 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     readonly scheme: string;
     /** The directories in which a commit writes, relative to `cwd`. Each may lie on a disk of its own. */
     directories(settings: Settings): readonly string[];
+    /** The users whose passwords its environment holds. It is a pure function. */
+    accounts(settings: Settings): readonly Account[];
+    /** The server takes these passwords at each `start`, or it keeps them in its `data` and never reads their variables. */
+    readonly passwordsFrom: 'start' | 'data';
     /** Commands call it before anything starts. It changes nothing. @throws with cause and cure, if no instance could run on this machine */
     requireRunnable?(settings: Settings, options: Launch['options']): void;
     /** Like `requireRunnable`, for the declared backup. It refuses a change, but never keeps a database from starting. */
@@ -64,7 +72,9 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     /** Says how running instances take up a change, by default with a `restart`. It is a pure function. */
     costOf?(before: Settings, after: Settings): DatabaseUpdate;
     /** Returns the command such that the database's own clients connect to this instance. */
-    connect?(command: ClientCommand, to: Pick<ReplicatedInstance<Settings>, 'self' | 'settings' | 'launch'>): ClientCommand;
+    connect?(command: ClientCommand, to: ClientTarget<Settings>): ClientCommand;
+    /** Looks at the server, which may not have the declared password. Its variables override those of `connect`. */
+    findLogin?(to: ClientTarget<Settings>): Promise<NodeJS.ProcessEnv>;
     /** It does no I/O. A new driver is opened whenever the declaration changes, except by a reload. */
     open(instance: ReplicatedInstance<Settings>): DatabaseDriver<Settings>;
   };

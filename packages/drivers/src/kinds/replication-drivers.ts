@@ -7,10 +7,21 @@ import { prepareLaunch } from '../process/launch.js';
 import type { ProcessDriver } from '../process/process-driver.js';
 import { KINDS } from './built-in.js';
 import { checkDisks } from './check-disks.js';
+import { type ComparedPasswords, type DeclaredPassword, declaredPasswords } from './declared-passwords.js';
 import { type DatabaseDriver, isReplicatedKind } from './replicated-kind.js';
 
 const RELOAD_MS: Millis = 60_000;
 const ACTIVITY_MS: Millis = 2000;
+const PASSWORDS_MS: Millis = 20_000;
+
+/** The passwords of one instance, as its env files had them at one moment. */
+export interface InstancePasswords {
+  readonly declared: readonly DeclaredPassword[];
+  /** Its next start gives the server these passwords. */
+  readonly areTakenAtStart: boolean;
+  compare(): Promise<ComparedPasswords>;
+  set(): Promise<void>;
+}
 
 interface Opened {
   declaration: string;
@@ -63,6 +74,29 @@ export class ReplicationDrivers {
     const kind = ownValue(KINDS, component.driver);
     assert(isReplicatedKind(kind), 'only an instance of a database has its disk checked', () => subject);
     await checkDisks(kind.replication.directories(instance.target?.settings), prepareLaunch(instance).options);
+  }
+
+  /** It opens no driver, because that would close the one of a call that is under way. @throws if an env file is not usable */
+  passwordsOf(subject: string): InstancePasswords {
+    const processes = this.#processes();
+    const isRunning = processes.leaderOf(subject) !== undefined;
+    const { component, instance } = processes.declarationOf(subject, isRunning ? 'present' : 'next');
+    const kind = ownValue(KINDS, component.driver);
+    assert(isReplicatedKind(kind), 'only an instance of a database has passwords', () => subject);
+    const declared = declaredPasswords(kind.replication.accounts(instance.target?.settings), prepareLaunch(instance).options.env);
+    const server = isRunning ? this.#open.get(subject)?.driver.passwords : undefined;
+    const call: Call = { signal: AbortSignal.timeout(PASSWORDS_MS), onProgress: () => undefined };
+    const users = declared.map(({ user, variable }) => ({ user, variable, state: 'unknown' as const }));
+    return {
+      declared,
+      areTakenAtStart: kind.replication.passwordsFrom === 'start',
+      compare: async () => (await server?.compare(declared, call)) ?? { isSettable: false, users },
+      async set() {
+        if (server === undefined) throw new Error('it does not run any more: run the command again');
+        await server.set(declared, call);
+        processes.noteReloaded(subject, 'passwords');
+      },
+    };
   }
 
   close(): void {

@@ -3,19 +3,20 @@
 // A database of version 0.2 is migrated here. Its primary creates the agent's role once all agents are upgraded, and each instance
 // drops the lines for older agents when it sees that role.
 import type { Millis } from '@reknit/base';
-import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { areAgentsUpgraded, changeAccessState, hostAddresses, readAccessState, resolveHosts } from './access-state.js';
 import type { Check, Inspected } from './check.js';
 import { majorOf } from './data-directory.js';
-import { AGENT_USER, REPLICATION_USER, slotOf, sqlText } from './names.js';
+import { AGENT_USER, REPLICATION_USER, SUPERUSER, slotOf, sqlText } from './names.js';
 import { AGENT_ROLE, DROP_OLD_TABLE, HAS_GRANTS, replicationGrants } from './roles.js';
 import type { Site } from './site.js';
-import { matchesVerifier } from './verifier.js';
 
 const RESOLVE_EVERY_MS: Millis = 30_000;
 
 const ROLES = `select ${HAS_GRANTS} as "hasGrants",
   exists (select from pg_roles where rolname = '${AGENT_USER}' and rolsuper and rolcanlogin) as "hasAgent"`;
+
+const DEFAULT_ROLE = `select exists (select from pg_roles where rolname = '${SUPERUSER}' and rolsuper) as "isWanted",
+  exists (select from pg_roles where rolname = '${AGENT_USER}' and 'role=${SUPERUSER}' = any (rolconfig)) as "isSet"`;
 
 /** The rules for TCP, each with its network. That is null for a word such as `all`, and for a name. */
 const HOST_RULES = `(select *, case when netmask is not null then address::inet & netmask::inet end as network
@@ -34,7 +35,7 @@ export function accessCheck(): Check {
       await resolveHosts(inspected.site, 'all', inspected.call);
     }
     return {
-      problems: [...(await keepRoles(inspected)), ...(await wrongPassword(inspected)), ...(await trustBehindProxy(inspected))],
+      problems: [...(await keepRoles(inspected)), ...(await trustBehindProxy(inspected))],
     };
   };
 }
@@ -55,22 +56,16 @@ async function keepRoles(inspected: Inspected): Promise<readonly string[]> {
     if (strangers.length > 0) return strangers;
     await run([...AGENT_ROLE, ...DROP_OLD_TABLE]);
   }
-  changeAccessState(layout, { isLegacy: false, lacksAgentRole: false });
+  changeAccessState(layout, { isLegacy: false, lacksAgentRole: false, actsAsSuperuser: await keepDefaultRole(inspected) });
   return [];
 }
 
-/** Open connections outlive a change of the password, so it would otherwise show only at the next failover. */
-async function wrongPassword({ site, server, status, call }: Inspected): Promise<readonly string[]> {
-  // A replica without a stream may not have the latest one.
-  if (status.isStandby && !status.hasReceiver) return [];
-  const [role] = await server.query<{ verifier: string }>(
-    `select rolpassword as verifier from pg_authid where rolname = '${REPLICATION_USER}' and rolpassword is not null`,
-    call,
-  );
-  if (role === undefined || (await matchesVerifier(role.verifier, REPLICATION_USER, site.password(REPLICATION_USER)))) return [];
-  return [
-    `REPLICATION_PASSWORD is not the password of ${REPLICATION_USER} ${WHITE_SPACE_HINT}, so replicas cannot reconnect: correct the env file, or run  \\password ${REPLICATION_USER}  in psql on the primary`,
-  ];
+/** What a person creates through the agent's role must belong to `postgres`. pgBackRest uses that role too, and needs a superuser. */
+async function keepDefaultRole({ server, status, call }: Inspected): Promise<boolean> {
+  const { isWanted, isSet } = (await server.query<{ isWanted: boolean; isSet: boolean }>(DEFAULT_ROLE, call))[0]!;
+  if (isWanted === isSet || status.isStandby) return isWanted && isSet;
+  await server.query(`alter role ${AGENT_USER} ${isWanted ? `set role = ${SUPERUSER}` : 'reset role'}`, call);
+  return isWanted;
 }
 
 /** A host with several networks may connect from another address than its declared one. The migration must not shut it out. */

@@ -16,6 +16,8 @@ export interface AccessState {
   readonly isLegacy: boolean;
   /** The agent's own role cannot log in, so the agent logs in as `postgres` through the socket. */
   readonly lacksAgentRole: boolean;
+  /** Sessions of the agent's role act as `postgres`, so that `reknit exec` may use it. */
+  readonly actsAsSuperuser?: boolean | undefined;
   /** The addresses of the hosts that are declared by name. */
   readonly resolved: Readonly<Record<string, readonly string[]>>;
 }
@@ -24,6 +26,7 @@ const STATE = v.object({
   isClosed: v.boolean(),
   isLegacy: v.boolean(),
   lacksAgentRole: v.boolean(),
+  actsAsSuperuser: v.optional(v.boolean()),
   resolved: v.record(v.string(), v.array(v.string())),
 });
 /** Version 0.2 kept no such file. */

@@ -29,8 +29,8 @@ export function identText({ layout, instance }: Site): string {
     mapping(agent, AGENT_USER),
     mapping(agent, SUPERUSER),
     ...(isLegacy && !isClosed ? [mapping(instance.launch().env.USER ?? agent, SUPERUSER)] : []),
-    // pgBackRest runs as the server's user, who owns the data anyway.
-    ...(instance.settings.backup === undefined ? [] : [mapping(instance.launch().env.USER ?? agent, AGENT_USER)]),
+    // pgBackRest and `reknit exec` run as the server's user, who owns the data anyway.
+    mapping(instance.launch().env.USER ?? agent, AGENT_USER),
     ...readRules(layout, layout.inData('pg_ident.conf')),
   ]);
 }

@@ -88,6 +88,10 @@ export const passwordFile = (layout: Layout): string => layout.inOwn('pgpass');
 
 const hasLongSocketPath = ({ own }: Layout): boolean => Buffer.byteLength(own) > SOCKET_DIRECTORY_BYTES_MAX;
 
+/** Returns a path to the directory of the server's socket that is short enough. */
+export const socketDirectory = (layout: Layout, postmaster: number | 'self'): string =>
+  hasLongSocketPath(layout) ? `/proc/${postmaster}/fd/${OWN_DESCRIPTOR}` : layout.own;
+
 /** Whether the servers use TLS, which the agent then uses too. */
 export const usesTls = (site: Site): boolean => isOn(chosenSettings(site).get('ssl'));
 
@@ -123,7 +127,7 @@ function settingsTextOf(site: Site, base: Values, limits: Values): string {
   const own = valuesOf(instance.settings);
   const values = new Map([...Object.entries(defaults(layout)), ...inheritable(base), ...own]);
   const withOwn = (name: string, first: string): string => [first, own.get(name) ?? ''].filter((each) => each !== '').join(',');
-  const sockets = hasLongSocketPath(layout) ? `/proc/self/fd/${OWN_DESCRIPTOR}` : layout.own;
+  const sockets = socketDirectory(layout, 'self');
   const everywhere = /^(\*|0\.0\.0\.0|::)$/.exec(own.get('listen_addresses') ?? '')?.[0];
   const strongest = {
     ...FIXED,

@@ -6,12 +6,13 @@ import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ReplicatedKind } from '../kinds/replicated-kind.js';
 import { notReplaced, usersArchiveSetting } from './backup/archive-command.js';
 import { requireUsable } from './backup/place.js';
-import { connectClient } from './client-command.js';
+import { connectClient, findLogin } from './client-command.js';
 import { settingsInFiles, valuesOf } from './configuration.js';
 import { requireOwnerPasswords } from './database-fields.js';
 import { FIELDS, type PostgresSettings } from './fields.js';
 import { knock } from './knock.js';
 import { Layout, OWN_SUFFIX, START_SCRIPT } from './layout.js';
+import { accountsOf } from './passwords.js';
 import { PostgresDriver } from './postgres-driver.js';
 import { costOf } from './reload.js';
 import { requireRunnable } from './site.js';
@@ -36,6 +37,8 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     hasContinuousBackup: true,
     scheme: 'postgresql',
     directories: ({ data }) => [`${data}/pg_wal`, data],
+    accounts: accountsOf,
+    passwordsFrom: 'data',
     requireRunnable(settings, options) {
       requireRunnable(settings, options);
       requireOwnerPasswords(settings, options.env);
@@ -50,6 +53,7 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     },
     costOf,
     connect: connectClient,
+    findLogin,
     open: (instance) => new PostgresDriver(instance),
   },
 };

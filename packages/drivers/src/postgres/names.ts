@@ -16,9 +16,11 @@ export type User = keyof typeof PASSWORD_VARIABLES;
 
 export const passwordVariable = (user: User): string => PASSWORD_VARIABLES[user];
 
-export function passwordOf(env: Readonly<Record<string, string>>, user: User): string {
-  const variable = passwordVariable(user);
-  const password = env[variable] ?? '';
+export const passwordOf = (env: Readonly<Record<string, string>>, user: User): string =>
+  requirePassword(passwordVariable(user), env[passwordVariable(user)] ?? '');
+
+/** @throws with cause and cure */
+export function requirePassword(variable: string, password: string): string {
   if (password === '') throw new Error(`${variable} is not set: add it to the file that  envFile:  names`);
   if (/\p{Cc}/u.test(password)) throw new Error(`${variable} has a line break or a control character: choose another password`);
   return password;

@@ -36,6 +36,7 @@ import { removeTree } from './layout.js';
 import { LocalServer } from './local-server.js';
 import { Observer } from './observer.js';
 import { acceptOutsideWrites } from './outside-writes.js';
+import { Passwords } from './passwords.js';
 import { prepareStart } from './prepare-start.js';
 import { clone, rewind, savedWal } from './resync.js';
 import { checkSettings } from './settings-check.js';
@@ -61,6 +62,7 @@ interface Parts {
   readonly keeper: ConfigurationKeeper;
   readonly writeCheck: WriteCheck;
   readonly databases: DeclaredDatabases;
+  readonly passwords: Passwords;
   readonly observer: Observer;
   readonly shutdown: Shutdown;
   readonly standby: Standby;
@@ -87,11 +89,13 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     const keeper = new ConfigurationKeeper(site);
     const writeCheck = new WriteCheck(site);
     const databases = new DeclaredDatabases(site);
+    const passwords = new Passwords(site);
     const unlogged = new UnloggedTables();
     const archive = new Archive();
     const slots = new UserSlots();
     const inspector = new Inspector(site, {
       'the roles': accessCheck(),
+      'the passwords': (inspected) => passwords.check(inspected),
       'the configuration': (inspected) => keeper.check(inspected),
       'the settings': checkSettings,
       'the declared databases': (inspected) => databases.check(inspected),
@@ -107,11 +111,16 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
       keeper,
       writeCheck,
       databases,
+      passwords,
       observer,
       inspector,
       shutdown: new Shutdown(site),
       standby: new Standby(site, server, closed),
     });
+  }
+
+  get passwords(): Passwords {
+    return this.#parts.passwords;
   }
 
   get backup(): PostgresBackup | undefined {

@@ -7,12 +7,11 @@ import { isSegment } from './archive/wal-files.js';
 import { usesTls } from './configuration.js';
 import { passwordVariable, REPLICATION_USER, SUPERUSER, type User } from './names.js';
 import { HAS_GRANTS } from './roles.js';
-import { codeOf, NOT_ADMITTED, Session, type SessionOptions } from './session.js';
+import { codeOf, NOT_ADMITTED, Session, type SessionOptions, WRONG_PASSWORD } from './session.js';
 import type { Site } from './site.js';
 import { type Lineage, parseLineage, parseLsn, segmentStart } from './timelines.js';
 
 const ANSWER_MS: Millis = 5000;
-const WRONG_PASSWORD = '28P01';
 
 type Address = Pick<Peer, 'address' | 'port'>;
 
@@ -32,7 +31,10 @@ export async function openRemote(
   return await Session.open(options, { signal: call.signal, withinMs }).catch((cause: unknown) => {
     const code = codeOf(cause);
     const detailCode: MessageCode | undefined = code === WRONG_PASSWORD ? 'error.password-refused' : undefined;
-    throw Object.assign(new Error(explain(cause, `${address}:${port}`, login.user), { cause }), { code, detailCode });
+    throw Object.assign(new Error(explain(cause, `${address}:${port}`, login.user, site.instance.component), { cause }), {
+      code,
+      detailCode,
+    });
   });
 }
 
@@ -51,9 +53,9 @@ export async function withRemote<Result>(
   }
 }
 
-function explain(error: unknown, server: string, user: User): string {
+function explain(error: unknown, server: string, user: User, component: string): string {
   if (codeOf(error) === WRONG_PASSWORD)
-    return `${server} refuses the password of the user ${user} ${WHITE_SPACE_HINT}: correct ${passwordVariable(user)} in the env file`;
+    return `${server} refuses the password of the user ${user} ${WHITE_SPACE_HINT}: correct ${passwordVariable(user)} in the env file, or set it with  reknit passwords ${component} --set`;
   const cure = codeOf(error) === NOT_ADMITTED ? `: let  hba:  admit ${user} from this host to  postgres,replication` : '';
   return `cannot connect to ${server} (${messageOf(error)})${cure}`;
 }

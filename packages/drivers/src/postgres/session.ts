@@ -5,7 +5,7 @@ import type { Call } from '@reknit/recovery';
 import type Client from 'pg/lib/client.js';
 import { answerTimeout } from '../answer-timeout.js';
 import { loadClient } from '../kinds/client-libraries.js';
-import { REPLICATION_USER } from './names.js';
+import { AGENT_USER, REPLICATION_USER } from './names.js';
 
 export interface SessionOptions {
   /** An address, or the path of a socket. */
@@ -46,6 +46,7 @@ export const QUIET: readonly string[] = [
 const ABORT_POLL_MS: Millis = 50;
 
 export const NOT_ADMITTED = '28000';
+export const WRONG_PASSWORD = '28P01';
 
 export class NoAnswer extends Error {}
 
@@ -75,6 +76,7 @@ export class Session {
       ...OPTIONS,
       ...(keepsReadOnly === true ? [] : ['default_transaction_read_only=off']),
       ...(to.user === REPLICATION_USER ? [] : QUIET),
+      ...(to.user === AGENT_USER ? ['role=none'] : []),
     ];
     const client = new PgClient({
       database: 'postgres',

@@ -6,6 +6,7 @@ import { KINDS } from '../kinds/built-in.js';
 import { isReplicatedKind } from '../kinds/replicated-kind.js';
 import { gainedPeers } from '../proxy/proxy-component.js';
 import type { ProcessComponent } from './component.js';
+import { passwordVariablesOf } from './database-passwords.js';
 
 type Cost = ChangedField['cost'];
 type Compare = (before: ProcessComponent, after: ProcessComponent) => readonly ChangedField[];
@@ -72,6 +73,14 @@ const workingDirectory: Compare = (before, after) => {
   );
 };
 
+/** A server that keeps its passwords in its data does not read their variables. One that is removed is checked like a start. */
+const environment: Compare = (before, after) => {
+  const unread = passwordVariablesOf(after, 'data').filter((name) => after.env[name]);
+  return Object.keys({ ...before.env, ...after.env }).flatMap((name) =>
+    differs(`env.${name}`, unread.includes(name) ? 'refresh' : 'restart', before.env[name], after.env[name]),
+  );
+};
+
 /** One entry for each key, so that a new field of `ProcessComponent` does not compile until its cost is stated here. */
 const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   // If a change of these two needs a restart, the command or the environment changes with it.
@@ -90,10 +99,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
       : differs('hosts', 'refresh', before.command, after.command),
   cwd: workingDirectory,
   release: ignored,
-  env: (before, after) =>
-    Object.keys({ ...before.env, ...after.env }).flatMap((name) =>
-      differs(`env.${name}`, 'restart', before.env[name], after.env[name]),
-    ),
+  env: environment,
   // An instance is restarted only if its own port changes, which its slot shows.
   ports: whole('ports', 'refresh'),
   stop: whole('stop', 'refresh'),

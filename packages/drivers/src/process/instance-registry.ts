@@ -13,6 +13,13 @@ import { gainedPeers, isBalancer, isFront } from '../proxy/proxy-component.js';
 import { ChangeHistory } from './change-history.js';
 import { changedFields, databaseUpdate } from './changed-fields.js';
 import { type ProcessComponent, subjectsOf } from './component.js';
+import {
+  digestOfStartPasswords,
+  hasNothingNew,
+  passwordVariablesOf,
+  readVariables,
+  type TakenVariables,
+} from './database-passwords.js';
 import type { InstanceSlot } from './instantiate.js';
 import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration, ownOutputFrom } from './managed-instance.js';
 import { PortAssignments } from './port-assignments.js';
@@ -39,6 +46,7 @@ export class InstanceRegistry {
   readonly #options: InstanceRegistryOptions;
   readonly #registry: Map<string, ManagedInstance> = new Map();
   #subjects: readonly string[] = [];
+  #passwordNames: readonly string[] = [];
 
   /** @param surplus subjects that are declared no more; those that still run are held until they are forgotten */
   constructor(options: InstanceRegistryOptions, components: readonly ProcessComponent[], surplus: readonly string[]) {
@@ -60,6 +68,7 @@ export class InstanceRegistry {
   /** @throws DiskError, and then no instance has changed */
   declare(components: readonly ProcessComponent[]): void {
     const declared = components.map((component) => ({ component, shared: this.#sharedBy(component) }));
+    this.#passwordNames = passwordNamesIn(components);
     for (const managed of this.#registry.values()) managed.isSurplus = true;
     for (const { component, shared } of declared)
       for (const subject of subjectsOf(component)) {
@@ -90,7 +99,8 @@ export class InstanceRegistry {
 
   /** Returns the drift of every instance that the driver holds or that these components declare. It changes nothing. */
   drift(components: readonly ProcessComponent[]): readonly InstanceDrift[] {
-    const declared = components.flatMap((component) => this.#driftOf(component));
+    const passwordNames = passwordNamesIn(components);
+    const declared = components.flatMap((component) => this.#driftOf(component, passwordNames));
     const surplus = [...this.#registry]
       .filter(([subject]) => !declared.some((each) => each.subject === subject))
       .map(([subject, { component, place }]): InstanceDrift => {
@@ -126,14 +136,16 @@ export class InstanceRegistry {
       process,
       files: read ?? this.filesOf(managed.component),
       envFiles,
+      taken: isSame ? started.taken : undefined,
       ...(followsPeers && { followsPeers }),
     };
     this.#record(managed);
   }
 
-  /** Records that its process has taken up this declaration, or otherwise that it has read its `config` files again. */
-  noteReloaded(managed: ManagedInstance, declaration: Declaration | undefined): void {
-    if (declaration !== undefined) this.#record(Object.assign(managed, declaration));
+  /** Records that its process has taken up this declaration or its passwords, or otherwise that it has read its `config` files again. */
+  noteReloaded(managed: ManagedInstance, news: Declaration | 'passwords' | undefined): void {
+    if (news === 'passwords') this.#notePasswordsSet(managed);
+    else if (news !== undefined) this.#record(Object.assign(managed, news));
     else if (managed.started !== undefined) this.noteStarted(managed, managed.started.process);
   }
 
@@ -142,7 +154,7 @@ export class InstanceRegistry {
       if (components.includes(changes.declared.name)) this.#bestEffort(subject, () => changes.verified());
   }
 
-  #driftOf(component: ProcessComponent): readonly InstanceDrift[] {
+  #driftOf(component: ProcessComponent, passwordNames: readonly string[]): readonly InstanceDrift[] {
     const assignments = this.#placesOf(component);
     const files = this.filesOf(component);
     return subjectsOf(component).map((subject): InstanceDrift => {
@@ -158,17 +170,45 @@ export class InstanceRegistry {
         ...fieldDrift(managed, { component: next, place }),
         // A file that was not listed at its start counts as read.
         outdatedFiles: component.config.filter((path) => (read[path] ?? files[path]) !== files[path]),
-        outdatedEnvFiles: this.#outdatedEnvFiles(managed),
+        outdatedEnvFiles: this.#outdatedEnvFiles(managed, next, passwordNames),
         port: managed.place.port,
         isRolledBack: next !== component,
       };
     });
   }
 
-  #outdatedEnvFiles({ started }: ManagedInstance): readonly string[] {
+  #outdatedEnvFiles(
+    { started, instance }: ManagedInstance,
+    component: ProcessComponent,
+    passwordNames: readonly string[],
+  ): readonly string[] {
     const read = started?.envFiles ?? {};
     const now = this.filesOf({ config: Object.keys(read) });
-    return Object.keys(read).filter((path) => read[path] !== now[path]);
+    const changed = Object.keys(read).filter((path) => read[path] !== now[path]);
+    if (changed.length === 0 || started?.taken === undefined) return changed;
+    return hasNothingNew({ component, instance }, started.taken, passwordNames) ? [] : changed;
+  }
+
+  /** The files are read again while they have nothing new, because more passwords may be declared, and older agents recorded none. */
+  #takenBy(managed: ManagedInstance): TakenVariables | undefined {
+    const { started, instance, component } = managed;
+    if (component.replication === undefined || instance.envFiles === undefined) return undefined;
+    if (this.#outdatedEnvFiles(managed, component, this.#passwordNames).length > 0) return started?.taken;
+    return readVariables(managed, [...(started?.taken?.except ?? []), ...this.#passwordNames]);
+  }
+
+  /** The files may later be changed back, and then still differ from what the server has. */
+  #notePasswordsSet(managed: ManagedInstance): void {
+    const { started } = managed;
+    if (started?.taken === undefined) return;
+    const taken = { ...started.taken, passwords: digestOfStartPasswords(managed) };
+    const isCurrent = hasNothingNew(managed, taken, this.#passwordNames);
+    managed.started = {
+      ...started,
+      taken,
+      ...(isCurrent && { envFiles: this.filesOf({ config: managed.instance.envFiles ?? [] }) }),
+    };
+    this.#record(managed);
   }
 
   #placesOf(component: ProcessComponent): PortAssignments {
@@ -227,7 +267,8 @@ export class InstanceRegistry {
     const { started, component, place, instance } = managed;
     if (started === undefined) return;
     const unlisted = component.config.filter((path) => started.files[path] === undefined);
-    managed.started = { ...started, files: { ...this.filesOf({ ...component, config: unlisted }), ...started.files } };
+    const files = { ...this.filesOf({ ...component, config: unlisted }), ...started.files };
+    managed.started = { ...started, files, taken: this.#takenBy(managed) };
     const record: StartRecord = { ...managed.started, component, place, outputFrom: ownOutputFrom(managed) };
     this.#bestEffort(instance.subject, () => keep(this.#options.runtime.disk, this.#recordPath(instance.subject), record));
   }
@@ -242,6 +283,9 @@ export class InstanceRegistry {
     }
   }
 }
+
+const passwordNamesIn = (components: readonly ProcessComponent[]): readonly string[] =>
+  components.flatMap((each) => passwordVariablesOf(each));
 
 const startIn = ({
   component: _,

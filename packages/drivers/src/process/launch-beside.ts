@@ -16,23 +16,42 @@ export interface CommandBeside extends Omit<Launch['options'], 'env'> {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/**
- * @param name one of its instances; any other name stands for the first, even if the component is scaled to 0
- * @throws with cause and cure, when the user or an env file is not usable
- */
-export function launchBeside(
-  declared: ProcessComponent,
-  name: string,
-  { disk, directory, command }: { readonly disk: Disk; readonly directory: string; readonly command: ClientCommand },
-): CommandBeside {
+interface Surroundings {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly command: ClientCommand;
+}
+
+function prepare(declared: ProcessComponent, name: string, { disk, directory, command }: Surroundings) {
   const component = { ...declared, instances: Math.max(1, declared.instances) };
   const subjects = subjectsOf(component);
   const ports = new PortAssignments(component, disk, join(directory, `${component.name}.places.json`));
   const instance = instantiate(component, ports.of(subjects.includes(name) ? name : subjects[0]!));
   const { options } = prepareLaunch(instance);
   const kind = ownValue(KINDS, component.driver);
+  const database = isReplicatedKind(kind) ? kind.replication : undefined;
   const self = component.replication?.peers.find(({ subject }) => subject === instance.subject);
   const to = self && { self, settings: instance.target?.settings, launch: () => options };
-  const { words, inherited } = (to && isReplicatedKind(kind) && kind.replication.connect?.(command, to)) || command;
-  return { ...options, words, env: { ...inherited, PWD: options.cwd, ...options.env } };
+  const { words, inherited } = (to && database?.connect?.(command, to)) || command;
+  return {
+    findLogin: async () => to && (await database?.findLogin?.(to)),
+    commandWith: (login?: NodeJS.ProcessEnv): CommandBeside => ({
+      ...options,
+      words,
+      env: { ...inherited, ...login, PWD: options.cwd, ...options.env },
+    }),
+  };
+}
+
+/**
+ * @param name one of its instances; any other name stands for the first, even if the component is scaled to 0
+ * @throws with cause and cure, when the user or an env file is not usable
+ */
+export const launchBeside = (declared: ProcessComponent, name: string, surroundings: Surroundings): CommandBeside =>
+  prepare(declared, name, surroundings).commandWith();
+
+/** Works like `launchBeside`, but also gets into a database that lacks its declared password. If none is found, the client says why. */
+export async function logInBeside(declared: ProcessComponent, name: string, surroundings: Surroundings): Promise<CommandBeside> {
+  const { findLogin, commandWith } = prepare(declared, name, surroundings);
+  return commandWith(await findLogin().catch(() => undefined));
 }

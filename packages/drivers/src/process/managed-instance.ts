@@ -4,6 +4,7 @@ import type { TailPosition } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { ChangeHistory } from './change-history.js';
 import type { ProcessComponent } from './component.js';
+import type { TakenVariables } from './database-passwords.js';
 import { type InstanceSlot, instantiate, type ProcessInstance } from './instantiate.js';
 import type { PortAssignments } from './port-assignments.js';
 
@@ -24,6 +25,8 @@ export interface ManagedInstance {
     readonly files: Readonly<Record<string, string>>;
     /** The digests of its env files, which a reload does not read again. */
     readonly envFiles?: Readonly<Record<string, string>> | undefined;
+    /** For a database, what its server has taken from these files. */
+    readonly taken?: TakenVariables | undefined;
     /** It is a proxy or a sentinel that takes up changed peers. One that an older version has started does not. */
     readonly followsPeers?: boolean | undefined;
   };

@@ -151,11 +151,11 @@ export class ProcessDriver implements Driver {
     return this.#registry.drift(components);
   }
 
-  /** Its process has taken up this declaration, or otherwise has read its `config` files again. */
-  noteReloaded(subject: string, declaration?: Declaration): void {
+  /** Its process has taken up this declaration or its passwords, or otherwise has read its `config` files again. */
+  noteReloaded(subject: string, news?: Declaration | 'passwords'): void {
     const managed = this.#managed(subject);
     const { detect } = managed.instance;
-    this.#registry.noteReloaded(managed, declaration);
+    this.#registry.noteReloaded(managed, news);
     if (!isDeepStrictEqual(detect, managed.instance.detect)) this.#detectAnew(subject, managed);
   }
 

@@ -1,13 +1,14 @@
 // Makes redis-cli and valkey-cli connect to one instance. They read a password from the environment, but no address.
 import { basename, delimiter, resolve } from 'node:path';
-import type { ClientCommand, ReplicatedInstance } from '../kinds/replicated-kind.js';
-import { PASSWORD_VARIABLE, type RedisSettings } from './settings.js';
+import type { ClientCommand, ClientTarget } from '../kinds/replicated-kind.js';
+import { DataDirectory } from './data-directory.js';
+import { PASSWORD_VARIABLE, passwordIn, type RedisSettings } from './settings.js';
 
 const CLIENT = /^(redis|valkey)-cli$/;
 
 export function connectClient(
   { words: [program = '', ...args], inherited }: ClientCommand,
-  { self, settings: { bin }, launch }: Pick<ReplicatedInstance<RedisSettings>, 'self' | 'settings' | 'launch'>,
+  { self, settings: { bin }, launch }: ClientTarget<RedisSettings>,
 ): ClientCommand {
   const { cwd, env } = launch();
   const password = env[PASSWORD_VARIABLE] || undefined;
@@ -22,4 +23,10 @@ export function connectClient(
       VALKEYCLI_AUTH: password,
     },
   };
+}
+
+/** The server's file has the password in force, which the env file may no longer have. */
+export async function findLogin({ settings, launch }: ClientTarget<RedisSettings>): Promise<NodeJS.ProcessEnv> {
+  const password = passwordIn((await new DataDirectory(resolve(launch().cwd, settings.data)).configuration()) ?? '');
+  return password === undefined ? {} : { REDISCLI_AUTH: password || undefined, VALKEYCLI_AUTH: password || undefined };
 }

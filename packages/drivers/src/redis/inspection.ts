@@ -3,8 +3,11 @@
 import { createHash } from 'node:crypto';
 import type { Inspection } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
+import { describeDiffering } from '../kinds/declared-passwords.js';
 import { type Info, isPrimary } from './observation.js';
+import { DEFAULT_ACCOUNT } from './passwords.js';
 import { AT_MAXCLIENTS } from './refusals.js';
+import { isReplicationUser } from './replica-logins.js';
 import { SERVER_DEFAULTS } from './server-defaults.js';
 import { PASSWORD_VARIABLE, persistenceOf, type RedisSettings, usersOf } from './settings.js';
 
@@ -25,6 +28,7 @@ const NAMES_MAX = 3;
 const NAME_CHARACTERS_MAX = 40;
 
 export interface Inspected {
+  readonly component: string;
   readonly info: Info;
   readonly inForce: Info;
   /** The answer to ACL LIST. */
@@ -40,7 +44,7 @@ export function inspectionOf(server: Inspected): Inspection {
   const nameOf = (line: string): string => line.split(' ')[1] ?? '';
   const added = users
     .map(nameOf)
-    .filter((name) => !/^(default|reknit-[0-9a-f-]{36}(\+[0-9a-f-]+){0,3})$/.test(name) && !declaredNames.includes(name));
+    .filter((name) => name !== 'default' && !isReplicationUser(name) && !declaredNames.includes(name));
   const unsaved = [
     ...(added.length === 0 ? [] : [{ what: describeUsers(added), cure: 'declare users with the setting  user' }]),
     ...(passwords.includes(inForce.requirepass ?? '')
@@ -68,7 +72,9 @@ export function activityOf(info: Info): DatabaseActivity {
   };
 }
 
-function* problemsOf({ info, inForce, declared }: Inspected): Iterable<string> {
+function* problemsOf({ component, info, inForce, declared, passwords }: Inspected): Iterable<string> {
+  if (inForce.requirepass === passwords[0] && passwords[0] !== passwords.at(-1))
+    yield* describeDiffering(component, [DEFAULT_ACCOUNT]);
   if (Number(info.connected_clients) + Number(info.connected_slaves) >= Number(inForce.maxclients)) yield `it ${AT_MAXCLIENTS}`;
   if (info.rdb_last_bgsave_status === 'err' && inForce.save !== '')
     yield 'its last snapshot has failed, so dump.rdb is out of date; fix the cause that its log names, and run BGSAVE';

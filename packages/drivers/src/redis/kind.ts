@@ -3,8 +3,9 @@
 import { resolve } from 'node:path';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ReplicatedKind } from '../kinds/replicated-kind.js';
-import { connectClient } from './client-command.js';
+import { connectClient, findLogin } from './client-command.js';
 import { replicaCommand, requireRunnable } from './command.js';
+import { DEFAULT_ACCOUNT } from './passwords.js';
 import { probe } from './ping.js';
 import { RedisDriver } from './redis-driver.js';
 import { planReload } from './reload.js';
@@ -28,10 +29,13 @@ export const redisKind: ReplicatedKind<RedisSettings> = {
     asyncRestartForMs: 0,
     scheme: 'redis',
     directories: ({ data }) => [data],
+    accounts: () => [DEFAULT_ACCOUNT],
+    passwordsFrom: 'start',
     hasSentinel: true,
     requireRunnable,
     costOf: (before, after) => (planReload(before, after).needsRestart ? 'restart' : 'reload'),
     connect: connectClient,
+    findLogin,
     open: (instance) => new RedisDriver(instance),
   },
 };

@@ -4,7 +4,6 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
-import { isLoopback } from '@reknit/config';
 import type {
   BackupReader,
   BackupSource,
@@ -49,6 +48,7 @@ import {
   upstreamOf,
 } from './observation.js';
 import { serversIn } from './other-server.js';
+import { Passwords, requirePassword } from './passwords.js';
 import { planReload, planUpgrade } from './reload.js';
 import { admitReplicas, loginOfReplica } from './replica-logins.js';
 import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenceOf, type RedisSettings } from './settings.js';
@@ -306,9 +306,11 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       if (!this.#isUpgraded) await this.#upgrade(changes);
       const inForce = await this.#inForce(...INSPECTED_SETTINGS);
       const users = (await this.#server.send(['ACL', 'LIST'])) as readonly string[];
+      await this.passwords.followDeclared(inForce.requirepass ?? '', changes);
       const passwords: string[] = [];
       for await (const { password } of this.#logins()) passwords.push(password);
-      return inspectionOf({ info, inForce, users, passwords, declared: this.#instance.settings });
+      const { component, settings: declared } = this.#instance;
+      return inspectionOf({ info, inForce, users, passwords, component, declared });
     });
   }
 
@@ -340,6 +342,11 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
         this.#verifiedHistory = own.master_replid;
       })
       .finally(() => client.close());
+  }
+
+  get passwords(): Passwords {
+    const settings = (): Promise<Info> => this.#ownInfo().then(() => this.#inForce('requirepass'));
+    return new Passwords(this.#instance, { connection: this.#server, calls: this.#calls, directory: this.#directory, settings });
   }
 
   close(): void {
@@ -408,12 +415,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   // The server.
 
   #password(): string {
-    const { self, launch } = this.#instance;
-    const password = launch().env[PASSWORD_VARIABLE] ?? '';
-    if (password !== '' || isLoopback(textOfEndpoint(self))) return password;
-    throw new Error(
-      `other machines can reach ${textOfEndpoint(self)}, so it needs a password; put ${PASSWORD_VARIABLE} into an  envFile:`,
-    );
+    return requirePassword(this.#instance.self, this.#instance.launch().env[PASSWORD_VARIABLE] ?? '');
   }
 
   /** The password with which the process started comes first, so that an edit of the env file does not lock the agent out. */

@@ -5,10 +5,24 @@ import { speaks } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import { type Command, type Login, replicationUser } from './connection.js';
 
-/** A primary without an extent keeps no data on disk, or has an older agent. Without a password a replica would not log in at all. */
+export const isReplicationUser = (name: string): boolean => /^reknit-[0-9a-f-]{36}(\+[0-9a-f-]+){0,3}$/.test(name);
+
+const ruleFor = (password: string): string =>
+  password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
+
+/** Without a password a replica would not log in at all. */
+const sentFor = (password: string): string => password || 'none';
+
+/** The former password must not open a copy of the data. Streams that are open go on. */
+export const changeReplicaLogins = (users: readonly string[], password: string): readonly Command[] => [
+  ...users.filter(isReplicationUser).map((user): Command => ['ACL', 'SETUSER', user, 'resetpass', ruleFor(password)]),
+  ['CONFIG', 'SET', 'masterauth', sentFor(password)],
+];
+
+/** A primary without an extent keeps no data on disk, or has an older agent. */
 export const loginOfReplica = (dataset: string, password: string, { clearance }: Call): Login => ({
   user: replicationUser(dataset, clearance?.source?.extent && clearance.epoch),
-  password: password || 'none',
+  password: sentFor(password),
 });
 
 interface Admission {
@@ -25,7 +39,6 @@ export function admitReplicas(
   { dataset, password, isPersistent, users, isNewPrimary }: Admission,
   { epoch, level = 0 }: Call,
 ): readonly Command[] {
-  const secret = password === '' ? 'nopass' : `#${createHash('sha256').update(password).digest('hex')}`;
   const admitsAnyEpoch = !isPersistent || !speaks(level, 'copy-positions');
   const wanted = [replicationUser(dataset, epoch), ...(admitsAnyEpoch ? [replicationUser(dataset)] : [])];
   const earlier = users.filter((name) => name.startsWith(replicationUser(dataset)) && !wanted.includes(name));
@@ -35,7 +48,7 @@ export function admitReplicas(
     user,
     'on',
     'resetpass',
-    secret,
+    ruleFor(password),
     '+psync',
     '+sync',
     '+replconf',

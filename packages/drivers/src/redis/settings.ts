@@ -165,6 +165,9 @@ export function configurationOf(
   return ['# Reknit writes this file before each start. Change  settings:  in reknit.yaml instead.', ...lines, ''].join('\n');
 }
 
+export const withPassword = (configuration: string, password: string): string =>
+  configuration.replace(/^requirepass .*$/m, () => `requirepass ${quote(password)}`);
+
 /** Reads the password back from what `configurationOf` wrote. */
 export function passwordIn(configuration: string): string | undefined {
   const quoted = /^requirepass "(.*)"$/m.exec(configuration)?.[1];

@@ -16,7 +16,7 @@ import { leavingSubjects } from './desired/rollout.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 import type { AgentPlatform } from './platform.js';
-import { inquiriesOver, testify } from './remote/inquiries.js';
+import { AS_INQUIRY, inquiriesOver, testify } from './remote/inquiries.js';
 import { addressesIn, type Peers, peerOver } from './remote/run-on-host.js';
 import { type CommandServer, commandServer } from './remote/serve-commands.js';
 import { RosterKeeper } from './roster/roster-keeper.js';
@@ -32,6 +32,8 @@ export interface AgentDriver extends Peers {
   readonly inquiries: Inquiries | undefined;
   /** This is undefined without `fleet.remoteCommands`. */
   readonly roster: RosterKeeper | undefined;
+  /** Reaches another agent for the few questions that need no `fleet.remoteCommands`. @throws AgentError */
+  readonly inquirerOf: Peers['peerOf'];
   /** Takes up the hosts and the members that the configuration names now. */
   changeHosts(): void;
   /** Ends the singletons if this agent is unable to. */
@@ -99,7 +101,10 @@ export async function createAgentDriver(
     // The agent is `reknit agent`, so its script is the command's.
     reknit: [process.execPath, ...process.argv.slice(1, 2)],
     names: () => names(host),
-    testify: (question) => testify(engine(), question, config.gossip?.remoteCommands === true ? 'full' : 'codes'),
+    testify: (question) =>
+      Object(question).kind === 'declared-passwords'
+        ? target.dispatch(question, 'peer')
+        : testify(engine(), question, config.gossip?.remoteCommands === true ? 'full' : 'codes'),
     takesNoCommands: config.gossip?.remoteCommands !== true,
   });
   const roster =
@@ -119,6 +124,11 @@ export async function createAgentDriver(
     report: () => engine()?.hostReport(),
   });
   await startGossip(gossip, config);
+  const addressOf = (name: string): string => {
+    const address = addressesIn(config).get(name);
+    if (address === undefined) throw new AgentError('not-running', 'it is not in the fleet');
+    return address;
+  };
   return {
     driver: gossip === undefined ? own : combineDrivers([own], gossip),
     processDriver,
@@ -130,11 +140,8 @@ export async function createAgentDriver(
       gossip?.changeHosts(config.gossip!);
       nodeDrivers[0]?.changeMembers(config.nodes, otherUrlsOf(config));
     },
-    peerOf: (name) => {
-      const address = addressesIn(config).get(name);
-      if (address === undefined) throw new AgentError('not-running', 'it is not in the fleet');
-      return peerOver({ ...runtime, network, secret }, address);
-    },
+    peerOf: (name) => peerOver({ ...runtime, network, secret }, addressOf(name)),
+    inquirerOf: (name) => peerOver({ ...runtime, network, secret, ...AS_INQUIRY }, addressOf(name)),
     afterDown: commands.afterDown,
     fencingWatchdog: createFencingWatchdog({
       runtime,

@@ -38,6 +38,8 @@ import { healthOptionsOf } from './health-evidence.js';
 import { moveOptionsOf } from './moves.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
+import { OwnPasswords } from './passwords/own-passwords.js';
+import { Passwords } from './passwords/passwords.js';
 import type { AgentPlatform } from './platform.js';
 import { openReplication } from './replication.js';
 import { ownRemoval } from './roster/roster-keeper.js';
@@ -81,6 +83,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   platform.guards?.declare(components);
   const channels = new AgentChannels(runtime, config.pages ?? [], platform);
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
+  const ownPasswords = new OwnPasswords({ components: () => components, passwordsOf: replication.passwordsOf });
   const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
   const { engine, rollouts, ...core } = createAgentCore({
     runtime,
@@ -117,7 +120,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         await dashboard?.giveWayTo([...present.components, ...next.components]);
         const level = async () => await store.level?.({ timeoutMs: 1000 }).catch(() => undefined);
         const machine = { driver: processDriver(), processes: platform.processes, subjects: engine.status().subjects };
-        return await findObstacle(next, preview, { present, level, ...machine });
+        const obstacle = await findObstacle(next, preview, { present, level, ...machine });
+        return obstacle ?? (await ownPasswords.findObstacle(next.components, preview));
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),
       onDeclared: (declaration: Declaration) => {
@@ -190,6 +194,15 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     roster: drivers.roster,
     useStore,
     dashboard,
+    passwords: new Passwords({
+      own: ownPasswords,
+      gossip: config.gossip,
+      runtime,
+      engine,
+      components: () => components,
+      ask: (host, question) => drivers.inquirerOf(host).call('declared-passwords', question),
+      order: (host, order) => peerOf(host).call('set-passwords', order),
+    }),
     pages: { findProblems: (specs) => findPageProblems(specs, process.env), test: testPages },
     describe: () => ({
       ...found,

@@ -49,7 +49,7 @@ export interface AgentPlatform {
   readonly startServices?: (sources: ServiceSources) => Promise<AgentServices>;
 }
 
-export type DatabaseDrivers = Pick<ReplicationDrivers, 'driverOf' | 'checkDisk' | 'reload' | 'close'>;
+export type DatabaseDrivers = Pick<ReplicationDrivers, 'driverOf' | 'checkDisk' | 'reload' | 'passwordsOf' | 'close'>;
 
 /** What the services may use of the agent. */
 export interface ServiceSources {

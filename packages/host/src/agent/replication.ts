@@ -85,6 +85,7 @@ export function openReplication(
     recallBackup: (key) => read(`${key}.backup.json`, BACKUP_MEMORY),
     rememberBackup: (key, memory) => write(`${key}.backup.json`, memory, `the state of the backup of ${key}`),
     reload: (subject) => drivers.reload(subject),
+    passwordsOf: (subject) => drivers.passwordsOf(subject),
     close: () => drivers.close(),
   };
 }

@@ -16,6 +16,7 @@ export { chooseCopy, listCopies, planChoice } from './databases/copies.js';
 export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './databases/database-backup.js';
 export { databaseWarnings, describeUnreplicated } from './databases/database-warnings.js';
 export { databasesMeant } from './databases/only-database.js';
+export { askForPasswords, differingPasswords, warningsOfPasswords } from './databases/passwords.js';
 export { switchOver, unreplicatedBy } from './databases/switchover.js';
 export { failedJobWarnings } from './deploy/failed-jobs.js';
 export { failureOfChange, followRollout, isApplied, isCancelled, notRestarted } from './deploy/rollout-client.js';

@@ -10,6 +10,7 @@ import type { AgentConfig } from '../agent-config.js';
 import type { ChannelResult } from '../channels/test-pages.js';
 import type { FleetReply } from '../desired/fleet-messages.js';
 import type { Specification } from '../desired/specification.js';
+import type { Passwords } from '../passwords/passwords.js';
 import type { RosterKeeper } from '../roster/roster-keeper.js';
 import type { ReadLogs } from './log-lines.js';
 import type { LongOperations, Work } from './long-operations.js';
@@ -80,6 +81,7 @@ export interface AgentParts {
   /** This is absent without `fleet.remoteCommands`. */
   readonly roster?: RosterKeeper | undefined;
   readonly dashboard?: Dashboard | undefined;
+  readonly passwords: Passwords;
   readonly pages: {
     findProblems(specs: readonly PageSpec[]): Promise<readonly string[]>;
     test(specs: readonly PageSpec[], by: string): Promise<readonly ChannelResult[]>;

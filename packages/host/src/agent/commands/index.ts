@@ -1,3 +1,5 @@
+export type { PasswordsOrder } from '../passwords/passwords.js';
+export type { Differing, PasswordsReport } from '../passwords/reports.js';
 export * from './fields.js';
 export { INCIDENT, PHASE } from './incident-schema.js';
 export { MOVE_STEP } from './move-commands.js';

@@ -25,6 +25,7 @@ import { LOG_LINES, LOG_QUERY } from './log-lines.js';
 import { OPERATION } from './long-operations.js';
 import { findIncident, partOf, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
+import { PASSWORD_COMMANDS } from './password-commands.js';
 import {
   APPLY_ANSWER,
   COPIES,
@@ -356,6 +357,7 @@ export const COMMANDS = {
   }),
   ...MOVE_COMMANDS,
   ...ROSTER_COMMANDS,
+  ...PASSWORD_COMMANDS,
   /** Hands instances over to other hosts, unless `handsOver` is false, and stops the rest in order. Then the agent exits. */
   'stop-all': command({
     input: v.object({ by: TEXT, handsOver: v.optional(flag()) }),

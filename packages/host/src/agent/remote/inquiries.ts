@@ -10,7 +10,7 @@ import type { Gossip } from '../gossip/gossip.js';
 import { INQUIRY_MARK } from './channel.js';
 import { type Dialler, openLink } from './run-on-host.js';
 
-const READY_WITHIN_MS = 3000;
+export const AS_INQUIRY: Pick<Dialler, 'mark' | 'readyWithinMs'> = { mark: INQUIRY_MARK, readyWithinMs: 3000 };
 
 const QUESTION = v.object({
   subject: text,
@@ -41,7 +41,7 @@ export const inquiriesOver = (dialler: Dialler, gossip: Gossip): Inquiries => ({
   async ask(host, question) {
     const agent = gossip.members.findLast((each) => (each.host === host || each.name === host) && each.standing !== 'dead');
     if (agent === undefined) throw new AgentError('not-running', 'it is not in the fleet');
-    using link = await openLink({ ...dialler, mark: INQUIRY_MARK, readyWithinMs: READY_WITHIN_MS }, agent.address);
+    using link = await openLink({ ...dialler, ...AS_INQUIRY }, agent.address);
     return v.parse(ANSWER, await link.client.request('examine', question));
   },
 });

@@ -1,7 +1,7 @@
 // Finds the environment, the directory and the user with which a command runs beside a component.
 import { existsSync } from 'node:fs';
 import { messageOf } from '@reknit/base';
-import { type CommandBeside, launchBeside, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { type CommandBeside, logInBeside, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { componentsDirectory } from '@reknit/host/agent';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
@@ -39,8 +39,8 @@ export async function planExec(name: string, words: readonly string[]): Promise<
   const inherited = only(readAgentProcess(dataDir)?.environment ?? process.env, (each) => !OF_THE_AGENT.test(each));
   const command = { words, inherited: { ...inherited, ...only(process.env, (each) => OF_THE_TERMINAL.test(each)) } };
   const meant = (component.name === name && (await primaryOf(dataDir, component))) || name;
-  const planned = prepared(name, () =>
-    launchBeside(component, meant, { disk: createNodeDisk(), directory: componentsDirectory(dataDir), command }),
+  const planned = await prepared(name, () =>
+    logInBeside(component, meant, { disk: createNodeDisk(), directory: componentsDirectory(dataDir), command }),
   );
   if (!existsSync(planned.cwd))
     throw new OperationError(`the working directory of ${name}, ${planned.cwd}, is not there`, 'restore it, or correct  cwd:');
@@ -53,9 +53,9 @@ async function primaryOf(dataDir: string, component: ProcessComponent): Promise<
   return answer?.subjects.find(({ subject, isPrimary }) => isPrimary && subjectsOf(component).includes(subject))?.subject;
 }
 
-function prepared(name: string, prepare: () => CommandBeside): CommandBeside {
+async function prepared(name: string, prepare: () => Promise<CommandBeside>): Promise<CommandBeside> {
   try {
-    return prepare();
+    return await prepare();
   } catch (cause) {
     throw new OperationError(`nothing was run beside ${name}`, messageOf(cause), 'failed', { cause });
   }
