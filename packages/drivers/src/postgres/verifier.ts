@@ -13,7 +13,7 @@ const MAPPED = /(?! )[\p{Zs}\p{Default_Ignorable_Code_Point}\u1806]/u;
 /** Returns undefined if SASLprep refuses the password. Its tables are loaded only for one that it could change. */
 async function prepare(password: string): Promise<string | undefined> {
   if (ASCII.test(password)) return password;
-  const saslprep = await loadClient('PostgreSQL', async () => (await import('@mongodb-js/saslprep')).saslprep);
+  const saslprep = await loadClient('PostgreSQL', async () => (await import('./saslprep.js')).saslprep);
   return attempt(() => saslprep(password));
 }
 
