@@ -145,7 +145,7 @@ test('an unfinished restore is left alone, and data on which somebody else has r
     await expect(attempt()).rejects.toThrow('holds an unfinished restore');
   fs.rmSync(signal);
   replica.spawn([join(findBinaries(undefined), 'postgres'), '-D', replica.data, '-h', '', '-k', replica.data]);
-  await eventually(() => fs.readFileSync(join(replica.data, 'postmaster.opts'), 'utf8')).toContain('-k');
+  await eventually(() => fs.readFileSync(join(replica.data, 'postmaster.opts'), 'utf8')).toContain('"-k"');
   await replica.stop('SIGKILL');
   expect((await replica.observe()).incarnation).toBeUndefined();
   await replica.driver.prepareStart(call);
