@@ -43,8 +43,10 @@ export function onStopped(state: ReconfigurableState, from: NodeId, { end }: Sto
   sendControl(state, from, { kind: 'started', epoch, decided: hasDecided(state) });
 }
 
+/** Two reports differ only if disks have gone back. The later one counts, because a host stops hearing a peer with another history. */
 export function inform(state: ReconfigurableState, end: EpochEnd): 'news' | 'known' {
-  if (state.phase.kind !== 'running' || state.informed !== undefined) return 'known';
+  const known = state.informed?.end;
+  if (state.phase.kind !== 'running' || (known?.index === end.index && known.next.plan === end.next.plan)) return 'known';
   state.informed = { end, fetched: [], bytes: 0 };
   return 'news';
 }

@@ -40,6 +40,8 @@ export function drainEngine(state: ReconfigurableState): EngineEffects {
   const commit = at === -1 ? effects.commit : effects.commit.slice(0, at + 1);
   const last = commit.at(-1);
   if (last !== undefined) state.delivered = last.index;
+  // The reported stop-sign is of another history, as after a majority of disks has gone back.
+  if (state.informed !== undefined && state.delivered >= state.informed.end.index) state.informed = undefined;
   return at === -1 ? effects : conclude(state, { ...effects, commit }, endNamedBy(state, last!));
 }
 
@@ -105,7 +107,7 @@ function conclude(state: ReconfigurableState, effects: EngineEffects, end: Epoch
 }
 
 const hasFetchedAll = ({ informed, delivered }: ReconfigurableState): boolean =>
-  informed !== undefined && (informed.fetched.at(-1)?.index ?? delivered) === informed.end.index;
+  informed !== undefined && informed.fetched.at(-1)?.index === informed.end.index && delivered < informed.end.index;
 
 /** The replica's pending messages and writes have promised nothing yet, and are dropped with it. */
 function concludeByOthers(state: ReconfigurableState): EngineEffects {

@@ -128,3 +128,27 @@ it('a learner that has missed the hand-over asks for it, although it still knows
   }
   expect(handOver(world, learner)).toBe('retired');
 });
+
+describe('whoever is told of an end that only another history has, after disks went back,', () => {
+  const foreignEnd = (index: number) =>
+    ({ epoch: 1, index, next: { ...stageOf(2, ['raft', n1, n3]), plan: 'foreign' } }) as EpochEnd;
+
+  it('goes on in its epoch when it decides an ordinary entry at that index', () => {
+    const world = ledEpoch();
+    tell(world, n3, { kind: 'stopped', end: foreignEnd(2) });
+    expect(handOver(world, n3)).toBe('catching-up');
+    for (const payload of ['x', 'y']) {
+      world.propose(n1, [payload]);
+      world.stabilize();
+    }
+    expect(world.member(n3).replica!.status()).toMatchObject({ epoch: 1, commit: 3, handOver: { kind: 'running' } });
+  });
+
+  it('drops what it has fetched of that history when it hears of the end of its own', () => {
+    const world = decidedByOne();
+    const { end, entries } = ofTheEnd(world);
+    tell(world, n3, { kind: 'decided', end: foreignEnd(4), entries: [{ ...entries[1]!, payload: Uint8Array.of(1) }] });
+    tell(world, n3, { kind: 'decided', end, entries: entries.slice(1) });
+    expect(world.member(n3).replica!.status().handOver).toMatchObject({ kind: 'ended', end });
+  });
+});
