@@ -56,6 +56,22 @@ test.each([
   expect(isReached).toBe(true);
 });
 
+test('a member that leaves because of a shard does not take `default` into the epoch of another history', () => {
+  const lines: string[] = [];
+  const log = (member: string) => ({
+    log: (_level: string, message: string, fields?: object) => void lines.push(`${member} ${message} ${JSON.stringify(fields)}`),
+  });
+  expect(simulateForks({ seed: 720_444, protocol: 'raft', events: 1, log })).toMatchObject({
+    violations: [],
+    waitsFor: undefined,
+  });
+  // n4 has forked in a shard and is still needed when n2 comes back, which only another history of `_system` has admitted.
+  const steps = [/^n4 .*no longer serves.*orders\/0/, /^n4 .*stays while/, /^n2 .*no longer serves.*_system/];
+  const found = steps.map((step) => lines.findIndex((line) => step.test(line)));
+  expect(found[0]).toBeGreaterThan(0);
+  expect(found).toEqual(found.toSorted((left, right) => left - right));
+});
+
 test('a candidate with the later history, which has decided less, lets the others elect a leader', () => {
   expect(simulateForks({ seed: 200_165, protocol: 'zab', events: 1 }).violations).toEqual([]);
 });

@@ -81,10 +81,11 @@ export class ForkGuard {
     const { groups } = this.#host;
     const system = groups.named('_system');
     const { standing, report } = system?.comparison.peers.get(peer) ?? {};
-    if (this.isLeaving || system === undefined) return false;
+    // A member that leaves only because of a shard may still be needed in both groups.
+    if (!this.followsTable || system === undefined) return false;
     if (name === '_system') return groups.named('default')?.comparison.peers.get(peer)?.standing.kind === 'forked';
     if (isIgnored(standing)) return true;
-    // A leaving peer doubts nobody, so it may pass on the plan of another history.
+    // A leaving peer may doubt nobody, and so pass on the plan of another history.
     return name === 'default' && report !== undefined && (report.isLeaving || report.epoch > system.status.epoch);
   }
 
