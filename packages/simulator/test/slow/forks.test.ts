@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
+import type { ForkOptions } from '../../src/cluster/fork-run.js';
 import { simulateForks } from '../../src/index.js';
 
 const SEEDS = searchSize({ short: 4, long: 60 });
@@ -56,20 +57,32 @@ test.each([
   expect(isReached).toBe(true);
 });
 
-test('a member that leaves because of a shard does not take `default` into the epoch of another history', () => {
-  const lines: string[] = [];
+/** The run heals, and its log has these lines in this order. */
+function expectHealingAfter(options: ForkOptions, steps: readonly RegExp[]): void {
+  const left = [...steps];
   const log = (member: string) => ({
-    log: (_level: string, message: string, fields?: object) => void lines.push(`${member} ${message} ${JSON.stringify(fields)}`),
+    log(_level: string, message: string, fields?: object): void {
+      if (left[0]?.test(`${member} ${message} ${JSON.stringify(fields)}`)) left.shift();
+    },
   });
-  expect(simulateForks({ seed: 720_444, protocol: 'raft', events: 1, log })).toMatchObject({
-    violations: [],
-    waitsFor: undefined,
-  });
+  expect(simulateForks({ ...options, log })).toMatchObject({ violations: [], waitsFor: undefined });
+  expect(left).toEqual([]);
+}
+
+test('a member that leaves because of a shard does not take `default` into the epoch of another history', () => {
   // n4 has forked in a shard and is still needed when n2 comes back, which only another history of `_system` has admitted.
-  const steps = [/^n4 .*no longer serves.*orders\/0/, /^n4 .*stays while/, /^n2 .*no longer serves.*_system/];
-  const found = steps.map((step) => lines.findIndex((line) => step.test(line)));
-  expect(found[0]).toBeGreaterThan(0);
-  expect(found).toEqual(found.toSorted((left, right) => left - right));
+  const steps = [
+    /^n4 .*no longer serves.*orders/,
+    /^n4 .*stays while/,
+    /^n4 .*"n2:0".*unknown-member/,
+    /^n2 .*no longer serves.*_system/,
+  ];
+  expectHealingAfter({ seed: 720_444, protocol: 'raft', events: 1 }, steps);
+});
+
+test('an outvoted member links with a peer that only its own history has removed', () => {
+  const steps = [/^n4 refused.*"n5:0".*"removed"/, /^n4 .*no longer serves.*_system/, /^n4 a peer has another history.*"7f61/];
+  expectHealingAfter({ seed: 830_168, protocol: 'raft' }, steps);
 });
 
 test('a candidate with the later history, which has decided less, lets the others elect a leader', () => {

@@ -128,13 +128,21 @@ export class ClusterCoordinator {
   tick(own: Millis): void {
     this.#genesis.remind();
     this.forks.tick(own);
-    this.#host.membership.isOutvoted = !this.forks.followsTable;
+    this.#followVerdict();
     this.#stranded.tick(own);
     this.#crossed.tick(own);
     this.#checkNews(own);
     this.#removal.tick(own);
     this.#nameMissingFounders(own);
     this.#selfChecks?.tick(own);
+  }
+
+  /** The removals of a forked history do not count, so an outvoted member may have more peers to link with. */
+  #followVerdict(): void {
+    const { membership } = this.#host;
+    if (membership.isOutvoted || this.forks.followsTable) return;
+    membership.isOutvoted = true;
+    this.#connect();
   }
 
   #nameMissingFounders(own: Millis): void {
