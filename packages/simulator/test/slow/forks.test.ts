@@ -88,3 +88,13 @@ test('an outvoted member links with a peer that only its own history has removed
 test('a candidate with the later history, which has decided less, lets the others elect a leader', () => {
   expect(simulateForks({ seed: 200_165, protocol: 'zab', events: 1 }).violations).toEqual([]);
 });
+
+test('a stranded shard continues from its resigned leader, although a learner holds as much', () => {
+  const steps = [
+    /^n1 leadership changed.*orders\/0","role":"learner","leader":"f82e/,
+    /^n4 gave up leadership.*orders\/0/,
+    /^n3 .*orders\/0 has no majority without/,
+    /^n4 a shard has no majority on this history/,
+  ];
+  expectHealingAfter({ seed: 940_117, protocol: 'raft' }, steps);
+});

@@ -112,7 +112,9 @@ export class StrandedShards {
         const serves = this.#isLed(shard, group) || staying.some((each) => answers.get(each)?.serves);
         if (member.closed || group.closed || staying.some((each) => answers.get(each) === undefined) || serves) return;
         const usable = staying.filter((each) => each.addedIn === undefined || answers.get(each)!.lastIndex > 0);
-        const [best] = ranked(usable.map((each) => ({ ...answers.get(each)!, member: each.member })));
+        // A learner does not notice that its leader has resigned, so it would never act. That leader holds at least as much.
+        const survivors = usable.map((each) => ({ ...answers.get(each)!, member: each.member }));
+        const [best] = ranked(survivors, shard.move?.to?.member);
         const highest = Math.max(...[...answers.values()].map((holdings) => holdings?.revision ?? 0));
         if (best === undefined) return;
         // A replica with another history than the best one first makes sure that its data are kept.

@@ -129,8 +129,11 @@ function judge(
   };
 }
 
-/** Ranks as an election would. Under Multi-Paxos a log with a later round may lack decided entries, so those count first. */
-export function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
+/**
+ * Ranks as an election would. Under Multi-Paxos a log with a later round may lack decided entries, so those count first.
+ * @param newcomer this member goes last among equals
+ */
+export function ranked(survivors: readonly Survivor[], newcomer?: string): readonly Survivor[] {
   const decided = Math.max(...survivors.map(({ decidedIndex }) => decidedIndex));
   return survivors.toSorted(
     (left, right) =>
@@ -138,6 +141,7 @@ export function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
       Math.min(right.lastIndex, decided) - Math.min(left.lastIndex, decided) ||
       right.lastRound - left.lastRound ||
       right.lastIndex - left.lastIndex ||
+      Number(left.member === newcomer) - Number(right.member === newcomer) ||
       (left.member < right.member ? -1 : 1),
   );
 }
