@@ -19,7 +19,8 @@ export function conditionLines(paint: Paint, health: Health, conditions: readonl
   const lines = [
     ...problems.flatMap((condition) => linesOf(paint, condition, problems)),
     ...noticesAmong(conditions)
-      .filter(({ isWeak }) => !isWeak)
+      // The condition of its component tells a regression.
+      .filter(({ isWeak, kind }) => !isWeak && kind !== 'regression')
       .flatMap((notice) => noticeLines(paint, notice)),
     ...warningsAmong(conditions).map((text) => `  ${paint.yellow('warning'.padEnd(STATE_WIDTH))}  ${text}`),
   ];

@@ -74,6 +74,8 @@ function wordsOf({ action, dataset, isClosing }: Step): typeof OF_WRITE_CHECK {
 
 /** A shorter wait is not worth a line. */
 const WAIT_SHOWN_AFTER_MS = 1500;
+/** A later deadline is a step's last resort, and would only alarm the reader of an ordinary wait. `status` names it. */
+const DEADLINE_SHOWN_MS_MAX = 5 * 60_000;
 
 /**
  * @param cancelCommand is shown once, with the first wait
@@ -109,7 +111,8 @@ export function progressPrinter(
     }
     if (wait === undefined || wait === told.wait) return;
     const afterMs = progress.restraint === undefined ? WAIT_SHOWN_AFTER_MS : 0;
-    timer = setTimeout(() => sayWait(step, wait, deadlineOf(progress, afterMs)), afterMs).unref();
+    const deadline = (progress.leftMs ?? 0) <= DEADLINE_SHOWN_MS_MAX ? deadlineOf(progress, afterMs) : '';
+    timer = setTimeout(() => sayWait(step, wait, deadline), afterMs).unref();
   };
 }
 

@@ -1,7 +1,7 @@
 // `rollout:`, which says how `reknit apply` and a rolling restart treat the instances of a component.
 import { hook } from './commands.js';
 import { singleProbe } from './detect.js';
-import { duration } from './scalars.js';
+import { duration, flag } from './scalars.js';
 import { field, map } from './schema.js';
 
 export const rollout = map(
@@ -16,6 +16,10 @@ export const rollout = map(
       duration({ minMs: 0 }),
       'The least time from the return of one instance to the stop of the next. The default is 12s with `ports` and without a `soak`, a `proxy` or the `upstreams` of one, or else 0s.',
       { as: 'pauseMs' },
+    ),
+    compare: field(
+      flag,
+      'For ten minutes after a change, compare the program with the time before it, and page if it stays much worse. The default is true.',
     ),
     drain: field(hook, 'It runs before an instance is stopped, to take it out of its proxy. If it fails, the rollout fails.'),
     undrain: field(hook, 'It runs once a started instance passes its probes, to put it into its proxy.'),

@@ -31,7 +31,8 @@ import type { ManagedInstance } from '../process/managed-instance.js';
 import { isLiving, machineBoot, readText } from '../process/proc-table.js';
 import type { ProcessTrees } from '../process/process-trees.js';
 import type { Secrets } from '../process/secrets.js';
-import { componentBehind } from '../proxy/proxy-component.js';
+import { pathsFileOf } from '../proxy/instance-list.js';
+import { componentBehind, isFront } from '../proxy/proxy-component.js';
 import { machineId, reachedAt } from './addresses.js';
 import { FactCollection } from './collect-facts.js';
 import { declaredAddresses } from './declared.js';
@@ -51,6 +52,8 @@ const PROCESSES_MAX = 64;
 
 export interface ExaminerOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'log'>;
+  /** That of the process driver. */
+  readonly directory: string;
   readonly instruments: Instruments;
   readonly bySubject: ReadonlyMap<string, ManagedInstance>;
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
@@ -220,12 +223,13 @@ export class Examiner {
   }
 
   #viewOf(subject: string): SubjectView {
-    const { bySubject, logs, secrets } = this.#options;
+    const { bySubject, logs, secrets, directory } = this.#options;
     const managed = bySubject.get(subject);
     if (managed === undefined) throw new Error(`no component has an instance "${subject}" here`);
     return {
       managed,
       logFile: logs.fileOf(managed.instance),
+      pathsFile: isFront(managed.component) ? pathsFileOf(directory, subject) : undefined,
       pids: () => this.#pidsOf(subject),
       secrets: () => secrets.of(managed.instance),
     };
@@ -271,10 +275,11 @@ export class Examiner {
       );
     let mounts: readonly Mount[] | undefined;
     const mountsNow = (): readonly Mount[] => (mounts ??= readMounts());
+    const isHostSlow = [...this.#recorders.values()].some(({ isSlowUnchanged }) => isSlowUnchanged);
     let turnAt = performance.now();
     for (const [subject, recorder] of this.#recorders) {
       if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
-      else if (isDue || recorder.isYoung) await recorder.sample(this.#viewOf(subject), this.#disks.disks, mountsNow);
+      else if (isDue || recorder.isYoung) await recorder.sample(this.#viewOf(subject), this.#disks.disks, mountsNow, isHostSlow);
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
     }
     // The table has a line for every probe of the last minute, so it is read once for all instances.

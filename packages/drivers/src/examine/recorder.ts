@@ -3,12 +3,16 @@ import { totalmem } from 'node:os';
 import { createRedactor, type KnownSecret, type Millis } from '@reknit/base';
 import type { HistorySample, Instruments, RootCause, SubjectNotice, TailPosition } from '@reknit/recovery';
 import {
+  BASELINE_MS_MIN,
   type CauseFacts,
+  Comparison,
   describeSpan,
+  isMuchSlower,
   isOwnDoing,
   isSlowerThanUsual,
   type NoticeFacts,
   noticesOf,
+  type ProbeSample,
   presentable,
   Rhythms,
   Trend,
@@ -18,6 +22,7 @@ import type { ProcessComponent } from '../process/component.js';
 import { ownOutputFrom } from '../process/managed-instance.js';
 import { usageOfProcess } from '../process/usage.js';
 import { ChangeLog, type Edit } from './change-log.js';
+import { closedPathsIn } from './closed-paths.js';
 import { addressesInFiles, readDeclaredFiles } from './declared.js';
 import { countDescriptors } from './descriptors.js';
 import { EditedFiles } from './edited-files.js';
@@ -77,6 +82,8 @@ export class Recorder {
   history: readonly HistorySample[] = [];
   notices: readonly SubjectNotice[] = [];
   usualProbeMs: Millis | undefined;
+  /** Its probe has become much slower, although it was not restarted lately. */
+  isSlowUnchanged = false;
   /** When it last passed its probes, with this process or an earlier one. */
   wellUntil: number | undefined;
   /** The confirmed cause in a disk that may still hold. It is undefined until this agent has looked. */
@@ -90,6 +97,8 @@ export class Recorder {
   #surveyAt = 0;
   readonly #waitingWork: WaitingWork = new WaitingWork();
   #firstWellAt: number | undefined;
+  #lastStatus: number | undefined;
+  #comparison: Comparison | undefined;
 
   constructor({ managed }: SubjectView, instruments: Instruments, stamp: () => number) {
     this.#instruments = instruments;
@@ -111,11 +120,33 @@ export class Recorder {
     // An orderly stop is no failure, however long it lasts. One that follows begins with this start.
     if (ended.wasWellAtStop) this.wellUntil = this.run.startedAt;
     this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd, versionOf(component));
+    this.#beginComparison(ended);
     this.#trends = { memory: new Trend(), descriptors: new Trend() };
     this.logs.rhythms = new Rhythms();
     this.notices = this.notices.filter(({ kind }) => kind === 'disk-filling');
     this.#surveyAt = 0;
     this.#firstWellAt = undefined;
+  }
+
+  /** A process that was worse is no measure, so its successor is compared with what ran before it. */
+  #beginComparison({ isEndedByAgent, well }: Run): void {
+    const isMeasure = isEndedByAgent === true && well !== undefined && well.to - well.from >= BASELINE_MS_MIN;
+    if (!isMeasure || this.#comparison?.regression !== undefined) return;
+    const probe = this.usualProbeMs === undefined ? undefined : { tookMs: this.usualProbeMs, status: this.#lastStatus };
+    this.#comparison = new Comparison({ until: this.run.startedAt, probe });
+  }
+
+  #compare({ managed, pathsFile }: SubjectView, asked: AskedProbe | undefined, isHostSlow: boolean): void {
+    const { rollout, replication, policy } = managed.component;
+    const at = this.#stamp();
+    const probe = asked && sampleOf(asked);
+    this.#lastStatus = probe?.status;
+    const isCompared = rollout?.compare !== false && (replication ?? pathsFile) === undefined && policy.oneShot !== true;
+    if (!isCompared || this.#comparison?.isOver(at)) this.#comparison = undefined;
+    const comparison = this.#comparison;
+    this.isSlowUnchanged = comparison === undefined && isMuchSlower(probe?.tookMs ?? 0, this.usualProbeMs ?? 0);
+    const readyAt = this.run.readyAt ?? at;
+    comparison?.add({ at, readyAt, probe, isHostSlow, errors: this.logs.errors.newSince(comparison.baseline.until) });
   }
 
   /** The agent is about to stop or kill its process. */
@@ -148,7 +179,12 @@ export class Recorder {
     return asked.find(({ answer }) => answer.outcome !== 'good') ?? asked[0];
   }
 
-  async sample(view: SubjectView, disks: NoticeFacts['disks'], mountsNow: typeof readMounts = readMounts): Promise<void> {
+  async sample(
+    view: SubjectView,
+    disks: NoticeFacts['disks'],
+    mountsNow: typeof readMounts = readMounts,
+    isHostSlow = false,
+  ): Promise<void> {
     const pids = view.pids();
     const probe = this.checkProbes(view, pids.length > 0);
     const at = this.#stamp();
@@ -166,6 +202,7 @@ export class Recorder {
       this.logs.follow(this.habits.logFiles(view), mounts);
     }
     await this.logs.read(view, this.#stamp, 'sample');
+    if (isWell) this.#compare(view, probe, isHostSlow);
     // What it prints while it starts is no rhythm.
     if (this.run.well === undefined) this.logs.rhythms = new Rhythms();
     if (at - (this.history.at(-1)?.at ?? 0) >= 0.9 * SAMPLE_EVERY_MS) this.#record(pids, probe);
@@ -260,7 +297,7 @@ export class Recorder {
   }
 
   async #noticesAt(
-    { managed, pids }: SubjectView,
+    { managed, pids, pathsFile }: SubjectView,
     disks: NoticeFacts['disks'],
     isWell: boolean,
   ): Promise<readonly SubjectNotice[]> {
@@ -278,10 +315,17 @@ export class Recorder {
       disks: disks.filter(({ mount }) => this.habits.mounts.some(({ path }) => path === mount)),
       surges,
       stalled,
+      regression: isWell ? this.#comparison?.regression : undefined,
+      closedPaths: pathsFile === undefined ? undefined : closedPathsIn(pathsFile, at),
       hasWaitingWork: (stalled ?? surges[0]) !== undefined && (await this.#waitingWork.check(pids(), at)),
     });
   }
 }
+
+const sampleOf = ({ probe, answer, tookMs }: AskedProbe): ProbeSample => ({
+  tookMs,
+  status: probe.kind === 'http' ? Number(/^\d{3}\b/.exec(answer.detail)?.[0] ?? 0) : undefined,
+});
 
 /** Without a probe, only a process that has lived for a while has shown that it can start. */
 export const hasServed = ({ well, component }: Run): boolean =>

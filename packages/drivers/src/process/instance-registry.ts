@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
 import * as v from 'valibot';
-import { LIST_VARIABLE, listPathOf, receiptPathOf } from '../proxy/instance-list.js';
+import { LIST_VARIABLE, listPathOf, pathsFileOf, receiptPathOf } from '../proxy/instance-list.js';
+import { PATHS_VARIABLE } from '../proxy/paths.js';
 import { RECORD_VARIABLE } from '../proxy/peers.js';
 import { gainedPeers, isBalancer, isFront } from '../proxy/proxy-component.js';
 import { ChangeHistory } from './change-history.js';
@@ -91,7 +92,11 @@ export class InstanceRegistry {
       const list = listPathOf(this.#options.directory, component.name);
       const isListUnused =
         isBalancer(component) && [...this.#registry.values()].every((each) => each.component.name !== component.name);
-      for (const path of [this.#recordPath(subject), ...(isListUnused ? [list, receiptPathOf(list)] : [])])
+      for (const path of [
+        this.#recordPath(subject),
+        pathsFileOf(this.#options.directory, subject),
+        ...(isListUnused ? [list, receiptPathOf(list)] : []),
+      ])
         this.#bestEffort(subject, () => disk.exists(path) && disk.remove(path));
     }
     this.#subjects = [...this.#registry.keys()];
@@ -122,8 +127,12 @@ export class InstanceRegistry {
 
   /** The proxy or the sentinel of a database reads its peers from its start record, and the proxy of a program has a list. */
   variablesFor({ component, instance }: ManagedInstance): Readonly<Record<string, string>> {
-    if (isBalancer(component)) return { [LIST_VARIABLE]: listPathOf(this.#options.directory, component.name) };
-    return isFront(component) ? { [RECORD_VARIABLE]: this.#recordPath(instance.subject) } : {};
+    const { directory } = this.#options;
+    if (!isFront(component)) return {};
+    const source = isBalancer(component)
+      ? { [LIST_VARIABLE]: listPathOf(directory, component.name) }
+      : { [RECORD_VARIABLE]: this.#recordPath(instance.subject) };
+    return { [PATHS_VARIABLE]: pathsFileOf(directory, instance.subject), ...source };
   }
 
   /** Records that this process runs the instance's declaration. @param read its files, if this agent has just started it */

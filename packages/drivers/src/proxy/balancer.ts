@@ -6,6 +6,7 @@ import type { InstanceList } from '@reknit/recovery';
 import { Forwarder } from './forwarder.js';
 import { type Listener, listen } from './front.js';
 import { overwrite, type Receipt, receiptPathOf } from './instance-list.js';
+import { Paths } from './paths.js';
 import type { Address } from './route-protocol.js';
 
 export interface BalancerSettings extends Listener {
@@ -42,6 +43,7 @@ const describe = (all: readonly Address[]): string => all.map(({ address, port }
 
 class Balancer {
   readonly forwarder: Forwarder;
+  readonly #paths: Paths;
   readonly #path: string;
   readonly #log: (line: string) => void;
   #list: List | undefined;
@@ -50,8 +52,9 @@ class Balancer {
   #receipt: string | undefined;
   #news: string | undefined;
 
-  constructor(path: string, log: (line: string) => void) {
-    this.forwarder = new Forwarder(HOLD_MS, log, () => this.#isDraining && this.#answer());
+  constructor(path: string, log: (line: string) => void, paths: Paths) {
+    this.#paths = paths;
+    this.forwarder = new Forwarder(HOLD_MS, log, paths, () => this.#isDraining && this.#answer());
     this.#path = path;
     this.#log = log;
   }
@@ -61,6 +64,7 @@ class Balancer {
     if (read !== undefined && read.text !== this.#list?.text) {
       this.#list = read;
       this.#isDraining = true;
+      this.#paths.expect(read.ready);
       this.forwarder.holdMs = read.holdMs;
     }
     if (this.#list === undefined) return this.#tell('the agent has listed no instance yet; new connections wait');
@@ -106,8 +110,13 @@ function watchFile(path: string, onChange: () => void): FSWatcher | undefined {
 }
 
 /** @returns a function that makes it accept no more connections; the present ones go on @throws if it cannot listen */
-export async function startBalancer(settings: BalancerSettings, path: string, log: (line: string) => void): Promise<() => void> {
-  const balancer = new Balancer(path, log);
+export async function startBalancer(
+  settings: BalancerSettings,
+  path: string,
+  log: (line: string) => void,
+  paths: Paths = new Paths(undefined),
+): Promise<() => void> {
+  const balancer = new Balancer(path, log, paths);
   const servers = await listen(settings, (client) => balancer.forwarder.accept(client), log);
   const timer = setInterval(() => balancer.update(), READ_EVERY_MS);
   const watcher = watchFile(path, () => balancer.update());
@@ -115,6 +124,7 @@ export async function startBalancer(settings: BalancerSettings, path: string, lo
   return () => {
     clearInterval(timer);
     watcher?.close();
+    paths.expect([]);
     for (const server of servers) server.close();
   };
 }

@@ -3,12 +3,13 @@
 import { connect, type Socket } from 'node:net';
 import { Admission } from './admission.js';
 import { join, reset } from './join.js';
+import { NO_ANSWER, type Paths } from './paths.js';
 import { type Address, isSameAddress } from './route-protocol.js';
 
 /** Each of them holds memory, and is dialled again at every change of the destinations. */
 const WAITING_MAX = 10_000;
 const REDIAL_MS = { first: 25, max: 400 };
-/** A host without power refuses nothing. This limit applies only while another destination is left to try. */
+/** A host without power refuses nothing. After this time the next destination is tried, if one is left. */
 const CONNECT_WITHIN_MS = 1500;
 /** A destination that has failed is tried last for this long, so that few clients pay for finding that out. */
 const AVOID_FOR_MS = 5000;
@@ -26,6 +27,7 @@ export class Forwarder {
   /** How long a new connection may wait. */
   holdMs: number;
   readonly #admission: Admission;
+  readonly #paths: Paths;
   readonly #onClosed: (() => void) | undefined;
   readonly #waiting: Map<Socket, Waiting> = new Map();
   /** Both sockets of each connection, with its destination. */
@@ -35,9 +37,10 @@ export class Forwarder {
   #turn = 0;
 
   /** @param onClosed it is called when a socket of a joined connection has closed */
-  constructor(holdMs: number, log: (line: string) => void, onClosed?: () => void) {
+  constructor(holdMs: number, log: (line: string) => void, paths: Paths, onClosed?: () => void) {
     this.holdMs = holdMs;
     this.#admission = new Admission(2, log);
+    this.#paths = paths;
     this.#onClosed = onClosed;
   }
 
@@ -93,7 +96,8 @@ export class Forwarder {
   /** Returns all destinations, in the order in which the next connection tries them. */
   #nextOrder(): readonly Address[] {
     const now = performance.now();
-    const isAvoided = (each: Address): boolean => now - (this.#failedAt.get(each) ?? Number.NEGATIVE_INFINITY) < AVOID_FOR_MS;
+    const isAvoided = (each: Address): boolean =>
+      this.#paths.isClosed(each) || now - (this.#failedAt.get(each) ?? Number.NEGATIVE_INFINITY) < AVOID_FOR_MS;
     const turn = this.#turn++;
     const rotated = (all: readonly Address[]): readonly Address[] => all.map((_, at) => all[(turn + at) % all.length]!);
     return [...rotated(this.#destinations.filter((each) => !isAvoided(each))), ...rotated(this.#destinations.filter(isAvoided))];
@@ -103,22 +107,27 @@ export class Forwarder {
     waiting.cancel?.();
     if (destination === undefined) return;
     const server = connect({ host: destination.address, port: destination.port, ...SOCKET_OPTIONS });
-    const redial = (): void => {
+    const redial = (error?: NodeJS.ErrnoException): void => {
+      this.#paths.noteFailed(destination, error?.code ?? NO_ANSWER);
       this.#failedAt.set(destination, performance.now());
       if (rest.length > 0) return this.#dial(client, waiting, rest);
       const pause = setTimeout(() => this.#dial(client, waiting), waiting.redialMs);
       waiting.redialMs = Math.min(2 * waiting.redialMs, REDIAL_MS.max);
       waiting.cancel = () => clearTimeout(pause);
     };
-    const limit = rest.length === 0 ? undefined : setTimeout(redial, CONNECT_WITHIN_MS);
+    const limit = setTimeout(
+      () => (rest.length > 0 ? redial() : this.#paths.noteFailed(destination, NO_ANSWER)),
+      CONNECT_WITHIN_MS,
+    );
     const endAttempt = (): Socket => {
       clearTimeout(limit);
       return server.off('error', redial);
     };
     waiting.cancel = () => endAttempt().destroy();
-    server.on('error', () => undefined).once('error', redial);
+    server.on('error', () => clearTimeout(limit)).once('error', redial);
     server.once('connect', () => {
       endAttempt();
+      this.#paths.noteReached(destination);
       if (client.destroyed) return void server.destroy();
       this.#endWait(client);
       this.#track(client, destination);

@@ -10,6 +10,9 @@ export const LIST_VARIABLE = 'REKNIT_INSTANCE_LIST';
 export const listPathOf = (directory: string, proxy: string): string => join(directory, `${proxy}.list.json`);
 export const receiptPathOf = (list: string): string => list.replace(/\.json$/, '.used.json');
 
+/** Returns the file in which a proxy lists what it cannot connect to. */
+export const pathsFileOf = (directory: string, subject: string): string => join(directory, `${subject}.paths.json`);
+
 export interface Receipt {
   /** The text of the list by which new connections are sent. */
   readonly list: string;

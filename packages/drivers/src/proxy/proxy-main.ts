@@ -3,6 +3,7 @@
 import { saveMemory } from '@reknit/runtime/save-memory';
 import { startBalancer } from './balancer.js';
 import { LIST_VARIABLE } from './instance-list.js';
+import { PATHS_VARIABLE, Paths } from './paths.js';
 import { Peers, RECORD_VARIABLE } from './peers.js';
 import { startProxy } from './proxy.js';
 import { startSentinel } from './sentinel/sentinel.js';
@@ -15,7 +16,7 @@ const log = (line: string): void => void process.stdout.write(`${new Date().toIS
 
 async function runForProgram(): Promise<void> {
   saveMemory();
-  const stop = await startBalancer(JSON.parse(json), process.env[LIST_VARIABLE]!, log);
+  const stop = await startBalancer(JSON.parse(json), process.env[LIST_VARIABLE]!, log, new Paths(process.env[PATHS_VARIABLE]));
   process.once('SIGTERM', () => {
     stop();
     setTimeout(() => process.exit(), FINISH_WITHIN_MS).unref();
@@ -25,7 +26,8 @@ async function runForProgram(): Promise<void> {
 async function runForDatabase(): Promise<void> {
   const settings = JSON.parse(json);
   const peers = new Peers(settings.peers);
-  await (kind === 'sentinel' ? startSentinel : startProxy)(settings, log, peers);
+  if (kind === 'sentinel') await startSentinel(settings, log, peers);
+  else await startProxy(settings, log, peers, new Paths(process.env[PATHS_VARIABLE]));
   const record = process.env[RECORD_VARIABLE];
   if (record !== undefined) void peers.followRecord(record, log);
 }

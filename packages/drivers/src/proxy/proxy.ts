@@ -2,6 +2,7 @@
 
 import { Forwarder } from './forwarder.js';
 import { type FrontSettings, followPrimary, listen } from './front.js';
+import { Paths } from './paths.js';
 import { Peers } from './peers.js';
 import type { Target } from './target.js';
 
@@ -18,18 +19,22 @@ export async function startProxy(
   settings: ProxySettings,
   log: (line: string) => void,
   peers: Peers = new Peers(settings.peers),
+  paths: Paths = new Paths(undefined),
 ): Promise<() => void> {
-  const forwarder = new Forwarder(settings.holdMs ?? HOLD_MS, log);
+  const forwarder = new Forwarder(settings.holdMs ?? HOLD_MS, log, paths);
   const servers = await listen(settings, (client) => forwarder.accept(client), log);
   const stopping = new AbortController();
   const onTarget = (target: Target, before: Target | undefined): void => {
     if (target.primary !== before?.primary) forwarder.closeJoined();
-    forwarder.sendTo(target.standing === 'denied' ? [] : [target.primary]);
+    const destinations = target.standing === 'denied' ? [] : [target.primary];
+    paths.expect(destinations);
+    forwarder.sendTo(destinations);
   };
   followPrimary(settings, { peers, onTarget, log, signal: stopping.signal });
   return () => {
     stopping.abort();
     for (const server of servers) server.close();
     forwarder.close();
+    paths.expect([]);
   };
 }

@@ -75,9 +75,17 @@ export interface HistorySample {
   readonly errorsPerMinute?: number;
 }
 
-export const NOTICE_KINDS = ['memory-growth', 'descriptor-growth', 'disk-filling', 'error-surge', 'output-stalled'] as const;
+export const NOTICE_KINDS = [
+  'memory-growth',
+  'descriptor-growth',
+  'disk-filling',
+  'error-surge',
+  'output-stalled',
+  'regression',
+  'unreachable',
+] as const;
 
-/** Something that deserves a look while the probes still pass. It pages nobody and restarts nothing. */
+/** Something that deserves a look while the probes still pass. It restarts nothing, and only report/health/clients.ts turns one into a page. */
 export interface SubjectNotice extends Coded {
   readonly subject: string;
   readonly kind: OpenSet<(typeof NOTICE_KINDS)[number]>;

@@ -22,9 +22,12 @@ export function describeBriefly(problems: readonly HealthCondition[], subjects: 
 const onlyLooks = (command: string): boolean => /^reknit (?:why|incident)\b/.test(command);
 
 /** The condition may know more than its cause: a database's roles, a series of crashes, or a command for another host. */
-const isExplained = ({ rootCause, roles, keepsCrashing, next }: HealthCondition, subjects: readonly Unwell[]): boolean =>
+const isExplained = (
+  { rootCause, roles, keepsCrashing, failsClients, next }: HealthCondition,
+  subjects: readonly Unwell[],
+): boolean =>
   rootCause !== undefined &&
-  (roles ?? keepsCrashing) === undefined &&
+  (roles ?? keepsCrashing ?? failsClients) === undefined &&
   (next === null || onlyLooks(next) || subjects.some((each) => each.next === next));
 
 function describeHandling({ reason, heldBy = [], slow, record, rootCause, next }: Unwell, told: string): string {

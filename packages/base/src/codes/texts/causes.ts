@@ -17,7 +17,9 @@ export const CAUSES = {
   'fix.notice.descriptors': 'look for files or connections that it does not close',
   'fix.notice.disk': 'free space; to see what uses it, run  du -x {flag} -d 2 {mount}',
   'fix.notice.errors': 'read the errors with  reknit logs {subject}',
+  'fix.notice.intended': 'if this is intended, set  rollout.compare  to false',
   'fix.notice.memory': 'take a heap profile while it still runs',
+  'fix.notice.unreachable': 'check that the instance listens there, and that no firewall is in the way',
   'fix.notice.stalled': 'check whether it has work to do, and read  reknit logs {subject}',
 
   'notice.descriptor-growth': 'its open file descriptors grow steadily, as with a leak',
@@ -26,6 +28,11 @@ export const CAUSES = {
   'notice.few-bytes': 'the disk of {mount} is nearly full: few bytes are free',
   'notice.few-inodes': 'the disk of {mount} is nearly full: few inodes are free',
   'notice.memory-growth': 'its memory grows steadily, as with a leak',
+  'notice.new-error': 'it has logged {error} {count} times, and {before} times before',
+  'notice.other-status': 'its probe is answered with {now}, and was with {before} before',
+  'notice.regression': 'it is worse since revision {revision} ({fields}): {finding}',
+  'notice.slower': 'its probe takes {now}, and took {before} before',
+  'notice.unreachable': 'it cannot connect to {address} ({error})',
   'notice.outlook': 'at this rate the limit of {limit} is reached in {duration}',
   'notice.output-stalled': 'it stopped logging a regular message {age} ago, so a worker may be stuck',
 

@@ -109,6 +109,7 @@ export const CONDITIONS = {
   'backup.unverified': 'it is not verified yet',
   'backup.verified': 'verified {age} ago by a restore that took {duration}',
 
+  'component.agents-reach': "Reknit's own ports work, so look at a firewall or a route",
   'component.count': '{serving} of {all} instances serve',
   'component.count-of-one': '{serving} of {all} instance serves',
   'component.degraded': '{reason}',
@@ -118,6 +119,7 @@ export const CONDITIONS = {
   'component.more': 'and {count} more',
   'component.ok': '{reason}',
   'component.unfinished': 'it has not finished',
+  'component.unreachable': '{from} cannot reach {component} on {host} at {address} ({error})',
   'component.unknown': '{reason}',
 
   'instance.awaits-job': 'it waits for the host of the job {job}',

@@ -102,6 +102,7 @@ export const CONDITIONS = {
   'backup.unverified': '尚未验证',
   'backup.verified': '{age} 前已通过恢复验证，耗时 {duration}',
 
+  'component.agents-reach': 'Reknit 自己的端口是通的，请检查防火墙或路由',
   'component.count': '{all} 个实例中有 {serving} 个在服务',
   'component.count-of-one': '{all} 个实例中有 {serving} 个在服务',
   'component.degraded': '{reason}',
@@ -111,6 +112,7 @@ export const CONDITIONS = {
   'component.more': '另有 {count} 个',
   'component.ok': '{reason}',
   'component.unfinished': '尚未完成',
+  'component.unreachable': '{from} 无法连接 {host} 上的 {component}（{address}，{error}）',
   'component.unknown': '{reason}',
 
   'instance.awaits-job': '正在等待任务 {job} 所在的主机',

@@ -97,6 +97,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   rootCause: v.optional(ROOT_CAUSE),
   notices: v.optional(NOTICES),
   calls: v.optional(texts('the components that it depends on, or was seen to call')),
+  failsClients: mark('its probes pass, but some hosts cannot reach it, or it is much worse than before its last change'),
   keepsCrashing: mark('an instance serves now, but crashes again and again'),
   loss: v.optional(
     v.object({

@@ -1,4 +1,4 @@
-// A new version may pass its own probes and still break the programs that call it. The rollout succeeds then, with a warning.
+// A new version may pass its own probes and still be much worse, or break the programs that call it. The rollout succeeds then, with a warning.
 import { means } from '@reknit/base/codes';
 import type { Rollout } from '@reknit/host/agent';
 import type { HealthCondition } from '@reknit/recovery';
@@ -33,6 +33,13 @@ function wayBack({ changes, steps = [], isOfFleet }: Rollout, callee: string, co
   if (files.length > 0) return ` , or restore ${files.join(', ')} and run  reknit ${isUndone ? 'rollback' : 'apply'}${flag}`;
   return isUndone ? ` , or undo the change with  reknit rollback${flag}` : '';
 }
+
+/** One warning for each changed component that is worse than before, although it passes its probes. */
+export const warningsOfRegressions = ({ revision }: Rollout, after: Conditions): readonly string[] =>
+  after.flatMap(({ name, notices = [] }) => {
+    const notice = notices.find(({ kind, values }) => kind === 'regression' && values?.revision === revision);
+    return notice === undefined ? [] : `warning: ${name}: ${notice.summary}; see  reknit why ${name}`;
+  });
 
 export function warningsOfCallers(
   rollout: Rollout,

@@ -5,12 +5,12 @@ import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { follow } from '../agent/follow.js';
 import type { Site } from '../agent/site.js';
-import { warningsOfCallers } from './failing-callers.js';
+import { warningsOfCallers, warningsOfRegressions } from './failing-callers.js';
 
 export interface RolloutCallbacks {
   readonly onProgress?: (rollout: Rollout, progress: Progress) => void;
   readonly onAgentLost?: () => void;
-  /** Gets a warning for each caller that has begun to fail during a rollout that succeeds. */
+  /** Gets a warning for each program that has got worse, and each caller that has begun to fail, during a rollout that succeeds. */
   readonly onFailingCaller?: (warning: string) => void;
 }
 
@@ -65,9 +65,11 @@ export function followRollout(site: Site, begun: Rollout, callbacks: RolloutCall
       for (let report = await agent.rollout(0); ; report = await agent.rollout(report.sequence)) {
         const rollout = rolloutIn(report, begun);
         onProgress?.(rollout, report);
-        if (before !== undefined && isApplied(rollout))
-          for (const warning of warningsOfCallers(rollout, { before: await before, after: await conditionsAt(agent) }))
+        if (before !== undefined && isApplied(rollout)) {
+          const seen = { before: await before, after: await conditionsAt(agent) };
+          for (const warning of [...warningsOfRegressions(rollout, seen.after), ...warningsOfCallers(rollout, seen)])
             onFailingCaller?.(warning);
+        }
         yield rollout;
         if (!isUnderWay(rollout)) return;
       }

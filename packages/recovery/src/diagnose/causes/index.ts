@@ -18,6 +18,7 @@ export { CROWD_MIN, QUEUE_MIN } from './catalogue/host.js';
 export { certificateExpired, isSlowerThanUsual } from './catalogue/network.js';
 export { isFull, staleLockFile } from './catalogue/storage.js';
 export { CURRENT_MS, describeSpan, isNearLimit, says } from './cause-entry.js';
+export { BASELINE_MS_MIN, Comparison, isMuchSlower, type ProbeSample } from './comparison.js';
 export type * from './facts.js';
 export { CAUSES, findRootCause, presentable, presentableLine, withEarlierFacts } from './find-root-cause.js';
 export { type ErrorBlock, errorBlocksIn, finalErrorsIn, looksLikeCrash, mayHoldErrors } from './log/error-blocks.js';

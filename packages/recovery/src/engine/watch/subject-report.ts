@@ -20,6 +20,7 @@ import { type Living, processOf, type SubjectView } from '../supervisor/contract
 import type { Supervisor } from '../supervisor.js';
 import type { HealthOptions } from './options.js';
 import { recurringCrashes } from './recurring-crashes.js';
+import { noticesFor } from './regressions.js';
 import type { StoreProbe } from './store-probe.js';
 
 /** A report goes to every host each second, so a long error is cut. The incident has all of it. */
@@ -82,7 +83,7 @@ function examined(
   const rootCause =
     finding.rootCause ??
     (activity === 'failing' || activity === 'impaired' ? host.examinations?.explanationOf(subject) : undefined);
-  const notices = activity === 'serving' || activity === 'impaired' ? host.driver.notices(subject) : [];
+  const notices = activity === 'serving' || activity === 'impaired' ? noticesFor(host, subject) : [];
   const tracedNeeds = rootCause?.chain?.slice(1).flatMap(({ component }) => (needs.includes(component) ? [] : component));
   return {
     ...(rootCause && { rootCause }),

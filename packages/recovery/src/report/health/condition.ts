@@ -49,6 +49,8 @@ export interface HealthCondition extends Coded {
   readonly calls?: readonly string[];
   /** An instance serves now, but crashes again and again. */
   readonly keepsCrashing?: true;
+  /** Its probes pass, but some hosts cannot reach it, or it is much worse than before its last change. */
+  readonly failsClients?: true;
   /** Only a lost host has it. */
   readonly loss?: HostLoss;
   /** Only a database has these. */

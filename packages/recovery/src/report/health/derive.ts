@@ -1,6 +1,7 @@
 // The one function that turns evidence into conditions. It is pure. Each part may name an earlier one as its cause.
 
 import { backupConditions } from './backup.js';
+import { withHarmToClients } from './clients.js';
 import { componentConditions } from './components.js';
 import type { HealthCondition } from './condition.js';
 import { databaseBackupConditions } from './database-backups.js';
@@ -29,7 +30,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
     ...stored,
     ...evidence.hosts.flatMap((host) => agentConditions(host, evidence)),
     ...proxies,
-    ...withCausesAsOfNow(withRootCauses(components, subjects)),
+    ...withHarmToClients(withCausesAsOfNow(withRootCauses(components, subjects)), evidence),
     ...backups,
     ...revisionConditions(evidence),
     ...fallBackConditions(evidence),

@@ -40,8 +40,11 @@ interface Episode {
 export type Episodes = ReadonlyMap<string, Episode>;
 
 /** Clients fail now, so the page does not wait for the usual grace period. */
-const isUrgent = ({ outage, refusesWrites }: HealthCondition): boolean => outage === true || refusesWrites === true;
-const outageKey = ({ id }: HealthCondition): string => `${id} outage`;
+const isUrgent = ({ outage, refusesWrites, failsClients }: HealthCondition): boolean =>
+  (outage ?? refusesWrites ?? failsClients) === true;
+/** A path still looks closed for a moment after an outage, so it does not continue that episode. */
+const outageKey = ({ id, failsClients, refusesWrites }: HealthCondition): string =>
+  `${id} ${failsClients && !refusesWrites ? 'clients' : 'outage'}`;
 export const episodeOf = (episodes: Episodes, condition: HealthCondition): Episode | undefined =>
   episodes.get(isUrgent(condition) ? outageKey(condition) : condition.id);
 const isPageable = ({ state, expected }: HealthCondition): boolean => state !== 'ok' && expected !== true;

@@ -1,0 +1,96 @@
+// A component whose instances pass their probes may still fail its clients: other hosts cannot reach it, or its new release is much
+// worse than the last. Such a component is degraded, and is paged for as soon as an outage would be.
+import { codeAndValues, joined, type Said, say } from '@reknit/base/codes';
+import { conditionId, type HealthCondition, reasonIn } from './condition.js';
+import { type HealthEvidence, isInMaintenance, isReporting, nameIfRemote, type ReportingHost } from './evidence.js';
+
+interface Harm extends Pick<HealthCondition, 'next' | 'causedBy'> {
+  readonly reason: Said;
+  readonly nextOn?: string | undefined;
+}
+
+/** The proxy on `from` cannot connect to an instance that serves on `to`. */
+interface ClosedPath {
+  readonly from: ReportingHost;
+  readonly to: ReportingHost;
+  readonly proxy: string;
+  readonly component: string;
+  readonly address: string;
+  readonly error: string;
+}
+
+export function withHarmToClients(components: readonly HealthCondition[], evidence: HealthEvidence): readonly HealthCondition[] {
+  const paths = closedPaths(evidence);
+  return components.map((condition) => {
+    const harm = condition.outage ? undefined : (ofPaths(condition.name, paths) ?? ofChange(condition, components));
+    if (harm === undefined) return condition;
+    const { expected: _, causedBy: _cause, nextOn: _on, ...rest } = condition;
+    const { next, nextOn, causedBy } = harm;
+    const reason = say('component.degraded', { reason: joined([harm.reason, reasonIn(condition)]) });
+    const told = {
+      reason: reason.text,
+      ...codeAndValues(reason),
+      next,
+      ...(nextOn && { nextOn }),
+      ...(causedBy && { causedBy }),
+    };
+    return { ...rest, state: 'degraded', failsClients: true, ...told };
+  });
+}
+
+function closedPaths({ hosts }: HealthEvidence): readonly ClosedPath[] {
+  const present = hosts.filter(isReporting).filter((host) => !host.report.isStopping && !isInMaintenance(host.report, host));
+  return present.flatMap((from) =>
+    from.report.subjects.flatMap(({ component: proxy = '', notices = [] }) =>
+      notices.flatMap(({ kind, values }) => {
+        const [address, error] = [`${values?.address}`, `${values?.error}`];
+        // The probes of its own host judge the path from there.
+        const others = kind === 'unreachable' ? present.filter((each) => each !== from) : [];
+        return others.flatMap((to) =>
+          servingAt(to, address).map((component) => ({ from, to, proxy, component, address, error })),
+        );
+      }),
+    ),
+  );
+}
+
+/** Returns the component whose instance serves at this address of the host, if one does. */
+function servingAt({ report: { replicas = [], upstreams } }: ReportingHost, wanted: string): readonly string[] {
+  const bare = (address: string): string => address.replace(/[[\]]/g, '');
+  return [
+    ...replicas.filter(({ term, address, port }) => term?.serves === true && bare(`${address}:${port}`) === bare(wanted)),
+    ...(upstreams?.backends ?? []).filter(({ state, address }) => state === 'ready' && address === wanted),
+  ].map(({ component }) => component);
+}
+
+function ofPaths(name: string, paths: readonly ClosedPath[]): Harm | undefined {
+  const own = paths.filter(({ component, proxy }) => component === name || proxy === name);
+  const [first] = own;
+  if (first === undefined) return undefined;
+  const clauses = [...new Set(own.map(({ address }) => address))].map((address) => {
+    const alike = own.filter((each) => each.address === address);
+    const { component, to, error } = alike[0]!;
+    return say('component.unreachable', { from: alike.map(({ from }) => from.name), component, host: to.name, address, error });
+  });
+  return {
+    reason: joined([...clauses, say('component.agents-reach')]),
+    next: `nc -vz ${first.address.replace(/^\[?(.+?)\]?:(\d+)$/, '$1 $2')}`,
+    nextOn: nameIfRemote(first.from),
+    ...(first.proxy === name && { causedBy: conditionId('component', first.component) }),
+  };
+}
+
+/** A program that calls a failing one is worse for that reason, whatever has changed. */
+function ofChange({ name, notices = [], calls = [] }: HealthCondition, all: readonly HealthCondition[]): Harm | undefined {
+  const notice = notices.find(({ kind, isWeak }) => kind === 'regression' && !isWeak);
+  const hasFailingCallee = all.some((each) => calls.includes(each.name) && (each.outage ?? each.refusesWrites) === true);
+  if (notice === undefined || hasFailingCallee) return undefined;
+  const { summary, code, values, nextStep, coded } = notice;
+  return {
+    reason: joined([
+      { text: summary, code, values },
+      { text: nextStep, ...coded?.nextStep },
+    ]),
+    next: `reknit why ${name}`,
+  };
+}
