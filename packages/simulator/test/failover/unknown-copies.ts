@@ -131,6 +131,24 @@ async function loadLateBesideFullest(site: FailoverSite): Promise<Host> {
 }
 
 export const UNKNOWN_COPY_SCENARIOS = {
+  'a volume that appears while a new copy loads is not taken for that copy': scenario(
+    SYNC,
+    async (site) => {
+      const host = third(site);
+      const { database } = host;
+      host.powerOff();
+      const { files } = database;
+      const lineage = [...files.lineage, { name: 'unknown', from: files.log.length }];
+      database.wipe();
+      host.startAgent();
+      demand(await site.world.runUntil(() => database.process !== undefined, 30_000), 'it starts on a new copy');
+      demand(!database.isRunning, 'that copy still loads');
+      database.exchangeFiles({ ...files, lineage, log: [...files.log, -1] });
+      await site.world.run(60_000);
+      demand(isKept(host) && database.log.includes(-1), 'the copy on the volume is kept');
+    },
+    'as it is',
+  ),
   'a restarted primary needs an approval beside copies in a history that the record does not know': scenario(
     STRICT,
     async (site) => {

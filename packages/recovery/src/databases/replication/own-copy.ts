@@ -25,8 +25,11 @@ export function missingMount({ volume: known }: RoleMemory, { data, volume }: Ob
   return known.mount === '/' || isBelow(volume.mount, known.mount) ? undefined : known.mount;
 }
 
-export function noteOwnCopy(step: Step, { dataset, volume, role, isStreaming, isDisplaced }: Observation): void {
+export function noteOwnCopy(step: Step, { dataset, incarnation, volume, role, isStreaming, isDisplaced }: Observation): void {
   const { self, record } = step;
+  // A volume may be mounted over a new copy before that has loaded, and what lies on it must then be judged.
+  self.newIncarnation ??= incarnation;
+  if (isDisplaced === true || (incarnation ?? self.newIncarnation) !== self.newIncarnation) self.isNewCopy = false;
   if (role === 'replica' || role === 'primary') Object.assign(self, { failedLoads: 0, hasLoaded: true, isNewCopy: false });
   if (role !== 'primary' && isStreaming !== true) return;
   self.hasJoined = true;

@@ -175,7 +175,7 @@ function keepForLackOfRoom(step: Step, { epoch }: Clearance): void {
 
 /** Forgets all that it knew of the data that are gone. */
 export function replaced(step: Step): void {
-  Object.assign(step.self, { isNewCopy: true, failedLoads: 0, scan: undefined, watermark: undefined });
+  Object.assign(step.self, { isNewCopy: true, newIncarnation: undefined, failedLoads: 0, scan: undefined, watermark: undefined });
   step.remember({ watermark: undefined, clearedIn: step.self.clearance?.epoch });
   forgetKept(step);
 }

@@ -153,6 +153,8 @@ export interface RoleState {
   clearance: Clearance | undefined;
   /** Its data come from a resync, and have not been loaded since. */
   isNewCopy: boolean;
+  /** That of those data, once they have been seen. */
+  newIncarnation: string | undefined;
   kept: { readonly epoch: number; readonly since: Millis; readonly fork: Position | undefined } | undefined;
   isDiscarded: boolean;
   isAborting: boolean;
@@ -219,6 +221,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   resync: undefined,
   clearance: undefined,
   isNewCopy: false,
+  newIncarnation: undefined,
   kept: undefined,
   isDiscarded: false,
   isAborting: false,
