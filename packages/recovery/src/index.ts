@@ -108,7 +108,7 @@ export type {
 } from './fleet/upstreams/contract.js';
 export type { InstanceList } from './fleet/upstreams/formats.js';
 export * from './model/actions.js';
-export { describeRootCause, lastWordsOf, namesIn, nextCommand } from './model/advice.js';
+export { describeChoice, describeRootCause, lastWordsOf, namesIn, nextCommand } from './model/advice.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './model/check.js';
 export type { Cause, Diagnosis, Finding, Hypothesis, Missing, Source } from './model/diagnosis.js';
 export type {

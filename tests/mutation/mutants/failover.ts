@@ -142,7 +142,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'replicas beyond maxLag need an approval that states the loss',
     'An asynchronous replica is promoted however far it is behind.',
     MODES,
-    edit('claims.ts', 'lagToReport <= maxLagBytes', 'lagToReport >= 0'),
+    edit('claims.ts', 'lagToReport <= field.maxLagBytes', 'lagToReport >= 0'),
   ),
   mutant(
     'old-position-trusted',
@@ -293,6 +293,13 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
     'A kept copy is released once the primary has reached its offset.',
     REDIS,
     edit('overwrite.ts', '!isInChosenCopy(overwrite, own, theirs)', 'isInChosenCopy(overwrite, own, theirs)'),
+  ),
+  mutant(
+    'only-copy-trusted',
+    'the only copy needs an approval if it lacks the last write before an orderly stop',
+    'The only copy starts wherever it ends.',
+    MODES,
+    edit('claims.ts', ' && reachesRecordedPosition(own))', ')'),
   ),
   mutant(
     'preference-before-position',

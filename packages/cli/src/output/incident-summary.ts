@@ -2,6 +2,7 @@
 
 import { dateTime, formatElapsed } from '@reknit/operations/common';
 import {
+  describeChoice,
   describeRootCause,
   type Incident,
   isFailover,
@@ -43,6 +44,10 @@ export function summariseIncident(terminal: Terminal, incident: Incident, now?: 
   if (!rootCause?.evidence.some(({ source }) => source === 'log')) row('Last log', cut(lastWordsOf(incident)));
   row('Plan', isFinal(incident) || plan === undefined ? undefined : planned(plan));
   row('May lose', plan?.expectedLoss);
+  if (phase.kind === 'awaiting-approval')
+    for (const [at, { command = `reknit approve ${id} --plan ${phase.fingerprint}`, ...choice }] of plan?.choices?.entries() ??
+      [])
+      row(`Choice ${at + 1}`, describeChoice({ command, ...choice }, Date.now()).trimEnd());
   row('Done', cut(done(incident)));
   row('Now', cut(now?.summary));
   row('Next', next === undefined ? `nothing to do; for details:  reknit incident ${id} --evidence` : paint.bold(next));

@@ -33,13 +33,24 @@ export function homeOf(data: string): string {
   return `${ino} ${birthtimeNs}\n`;
 }
 
-/** Data keep the file without `backup:` too, and each start renews it. */
+/** Data keep the file without `backup:` too, and each start renews it, except that of an only copy. */
 export const hasHomeFile = (data: string): boolean => fs.existsSync(join(data, HOME_FILE));
 
 export const isHomeNoted = (data: string): boolean => readText(join(data, HOME_FILE)) === homeOf(data);
 
+/** They were backed up from another directory. Without `statx`, Node.js gives the last change as the birth, which proves nothing. */
+function isCopied(data: string): boolean {
+  if (!hasHomeFile(data) || isHomeNoted(data)) return false;
+  const { ino, birthtimeNs, ctimeNs } = fs.statSync(data, { bigint: true });
+  return birthtimeNs !== ctimeNs || !readText(join(data, HOME_FILE)).startsWith(`${ino} `);
+}
+
+/** Among several instances, a clone has the file of its primary, and makes it its own when it starts. */
+export const isCopiedAlone = (data: string, { peers }: { readonly peers: readonly unknown[] }): boolean =>
+  peers.length === 1 && isCopied(data);
+
 /** Returns the dataset that adopted data must get if they are a copy of a backed-up database, whose original may still run. */
 export function datasetOfCopy(data: string, dataset: string): string | undefined {
-  if (!hasHomeFile(data) || isHomeNoted(data)) return undefined;
+  if (!isCopied(data)) return undefined;
   return withGeneration(dataset, Date.now(), newHistory(Date.now(), randomBytes(4).toString('hex')));
 }

@@ -12,14 +12,14 @@ import type { Layout } from './layout.js';
 const SHUT_DOWN_AS_PRIMARY = 1;
 /** The keys are the states of pg_control. */
 const PHASES: Readonly<Record<number, Control['phase']>> = { 1: 'shut down', 2: 'shut down', 3: 'last checkpoint' };
-const CONTROL_BYTES_MIN = 52;
+const CONTROL_BYTES_MIN = 112;
 
 export interface Control {
   /** The system identifier. */
   readonly dataset: string;
   readonly isCleanPrimary: boolean;
   readonly phase: 'in use' | 'last checkpoint' | 'shut down';
-  readonly checkpoint: { readonly timeline: number; readonly offset: number; readonly redo: number };
+  readonly checkpoint: { readonly timeline: number; readonly offset: number; readonly redo: number; readonly at: number };
 }
 
 /**
@@ -42,6 +42,7 @@ export function readControl(data: string): Control | undefined {
       offset: Number(view.getBigUint64(32, isLittle)),
       redo: Number(view.getBigUint64(40, isLittle)),
       timeline: view.getUint32(48, isLittle),
+      at: 1000 * Number(view.getBigInt64(104, isLittle)),
     },
   };
 }

@@ -9,7 +9,16 @@ import { adoptConfiguration, findConfiguration } from './adoption.js';
 import { writingLedger } from './archive/ledger.js';
 import { separateCopy } from './backup/archive-command.js';
 import { writeSettings } from './configuration.js';
-import { majorOf, managedDataset, noteManaged, readControl, refuseMountPoint, renewIncarnation } from './data-directory.js';
+import {
+  incarnationOf,
+  majorOf,
+  managedDataset,
+  noteManaged,
+  readControl,
+  refuseMountPoint,
+  renewIncarnation,
+  runningPostmaster,
+} from './data-directory.js';
 import { MB } from './layout.js';
 import { REPLICATION_USER, SUPERUSER, sqlText, type User } from './names.js';
 import { replaceData } from './replace-data.js';
@@ -28,6 +37,9 @@ export async function initialize(site: Site, call: Call): Promise<void> {
   const { layout } = site;
   refuseMountPoint(layout);
   const dataset = readControl(layout.data)?.dataset;
+  // The only copy may run already, although it was copied without Reknit's directory beside it.
+  if (dataset !== undefined && runningPostmaster(layout) !== undefined && incarnationOf(layout) !== undefined)
+    noteManaged(layout, dataset);
   if (dataset !== undefined && dataset === managedDataset(layout)) return separateCopy(layout);
   await site.claim();
   await (dataset === undefined ? create(site, call) : adopt(site, dataset, call));

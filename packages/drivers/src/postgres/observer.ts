@@ -1,7 +1,8 @@
 // Says what an instance is and how far it has got.
 import type { Millis } from '@reknit/base';
-import type { Call, Observation, Peer, Position } from '@reknit/recovery';
+import type { Call, Extent, Observation, Peer, Position } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { isCopiedAlone } from '../kinds/backup-histories.js';
 import { askTcp } from '../probes/ask-tcp.js';
 import type { ClosedStandby } from './closed-standby.js';
 import { hasLowerLimits, readUpstream, upstreamOf } from './configuration.js';
@@ -37,6 +38,11 @@ const UNKNOWN = 'an unknown server';
 
 type Process = Omit<Observation, 'data'>;
 
+const datedBy = ({ checkpoint }: Control, extent: Extent): Extent => ({
+  ...extent,
+  writtenAt: extent.writtenAt ?? checkpoint.at,
+});
+
 export class Observer {
   readonly #site: Site;
   readonly #server: LocalServer;
@@ -57,7 +63,7 @@ export class Observer {
   }
 
   async observe(isRunning: boolean, call: Call): Promise<Observation> {
-    const { layout, volume } = this.#site;
+    const { layout, volume, instance } = this.#site;
     // Its socket and its files are out of reach then, and those at the path say nothing about it.
     if (isRunning && volume.isDisplaced() && volume.isDisplaced(runningPostmaster(layout)?.pid))
       return { data: 'present', role: 'starting', isDisplaced: true };
@@ -68,7 +74,10 @@ export class Observer {
     if (control === undefined) return { data: isBroken ? 'broken' : 'absent', ...process, fault };
     const identity = { dataset: datasetOf(layout.data, control), incarnation: incarnationOf(layout) };
     const outside = hasOutsideWrites(layout, isRunning) && { hasOutsideWrites: true };
-    return { data: 'present', ...identity, ...outside, ...process, fault };
+    const copied = isCopiedAlone(layout.data, instance) && { isCopied: true };
+    // A person weighs the only copy against its backup by their ages, also if it has replayed no commit.
+    const dated = instance.peers.length === 1 && process.extent && { extent: datedBy(control, process.extent) };
+    return { data: 'present', ...identity, ...outside, ...copied, ...process, ...dated, fault };
   }
 
   #fault(): string | undefined {

@@ -1,10 +1,11 @@
 // One instance on this machine: its declaration, its files, and the programs for its data.
 import { resolve } from 'node:path';
 import type { Call } from '@reknit/recovery';
-import { guardedFs as fs } from '../files/guarded-fs.js';
+import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
 import { DataVolume } from '../kinds/data-volume.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { scratchOf } from '../kinds/scratch-disk.js';
+import { type LinkedData, requireOwnLinks } from '../kinds/shared-links.js';
 import type { Launch } from '../process/launch.js';
 import { majorOf, removeStaleLock, requireStopped } from './data-directory.js';
 import type { PostgresSettings } from './fields.js';
@@ -46,6 +47,7 @@ export class Site {
     layout.requireOwner();
     await endLeftovers(layout);
     requireStopped(layout);
+    if (this.instance.peers.length === 1) requireOwnLinks(linkedData(layout));
     if (fs.existsSync(layout.inData('recovery.signal')))
       throw new Error(
         `${layout.data} holds an unfinished restore (recovery.signal), whose target a standby would ignore: finish it with pg_ctl and stop that server, or move the directory away`,
@@ -54,6 +56,14 @@ export class Site {
     layout.makeDirectory(layout.own);
   }
 }
+
+/** Only an only copy is checked, because the instances of one machine share a tablespace anyway (tablespaces.ts). */
+const linkedData = (layout: Layout): LinkedData => ({
+  data: layout.data,
+  names: ['pg_wal', ...listDirectory(layout.inData('pg_tblspc')).map((name) => `pg_tblspc/${name}`)],
+  former: /"-D" "(\/[^"]+)"/.exec(readText(layout.inData('postmaster.opts')))?.[1],
+  program: /^post(gres|master)$/,
+});
 
 /** What depends on the data is left to the agent, so that one bad directory does not keep the other instances from starting. */
 export function requireRunnable({ data, bin }: PostgresSettings, options: Launch['options']): void {

@@ -5,12 +5,13 @@ import { readJson } from '@reknit/base';
 import type { Observation } from '@reknit/recovery';
 import * as v from 'valibot';
 import { guardedFs as fs, makeDirectory } from '../files/guarded-fs.js';
-import { datasetOfCopy, HOME_FILE, homeOf, isHomeNoted } from '../kinds/backup-histories.js';
+import { datasetOfCopy, HOME_FILE, hasHomeFile, homeOf, isHomeNoted } from '../kinds/backup-histories.js';
+import { requireOwnLinks } from '../kinds/shared-links.js';
 import type { Launch } from '../process/launch.js';
 import { recordWith } from '../process/state-file.js';
 import { examine } from './data-files.js';
 import { type FoundFiles, servedFrom } from './served-data.js';
-import type { Persistence } from './settings.js';
+import { type Persistence, valueIn } from './settings.js';
 
 const LABEL = recordWith<Label>({ dataset: v.string() });
 
@@ -84,6 +85,12 @@ export class DataDirectory {
     await this.noteHome(owner);
   }
 
+  /** Call it before the configuration is written anew, because that names the former directory. A snapshot replaces its link. */
+  async requireOwnLinks(): Promise<void> {
+    const former = valueIn((await this.configuration()) ?? '', 'dir');
+    requireOwnLinks({ data: this.path, names: [LOG_DIRECTORY, SINGLE_LOG], former, program: /^(redis|valkey)-server$/ });
+  }
+
   configuration(): Promise<string | undefined> {
     return this.read(CONFIGURATION_FILE);
   }
@@ -148,6 +155,7 @@ export class DataDirectory {
   async install({ staged, dataset }: Record<'staged' | 'dataset', string>, owner: Owner): Promise<void> {
     await this.setAllAside(owner);
     await this.writeLabel({ dataset }, owner);
+    if (hasHomeFile(this.path)) await this.noteHome(owner);
     await rename(staged, join(this.path, SNAPSHOT));
     await this.#sync();
   }

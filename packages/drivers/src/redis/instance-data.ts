@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path';
 import { type Call, type FileScan, isClearedBy, type Observation, reaches } from '@reknit/recovery';
 import { removeTree } from '../files/disk.js';
+import { hasHomeFile, isCopiedAlone } from '../kinds/backup-histories.js';
 import { DataVolume } from '../kinds/data-volume.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { expireTail } from '../kinds/saved-tail.js';
@@ -48,7 +49,17 @@ export class InstanceData {
     const extent = await this.positions?.ofRunning(info, dataset, isDisplaced ? 'memory' : 'files');
     if (loaded.isRestored !== true) return { extent, ...loaded };
     const { hasOutsideWrites, isUnrecorded } = this.positions?.loaded ?? {};
-    return { extent, hasOutsideWrites, isUnrecorded, hasLog: this.#persistence === 'append-only', ...loaded };
+    const copied = isCopiedAlone(this.directory.path, this.#instance) && { isCopied: true };
+    return { extent, hasOutsideWrites, isUnrecorded, hasLog: this.#persistence === 'append-only', ...copied, ...loaded };
+  }
+
+  /** A copied only copy makes the directory its own only when it gets a new history. */
+  async noteStart(): Promise<void> {
+    const { path } = this.directory;
+    const { settings, launch } = this.#instance;
+    this.volume.noteStart();
+    if ((settings.backup !== undefined || hasHomeFile(path)) && !isCopiedAlone(path, this.#instance))
+      await this.directory.noteHome(launch().ids);
   }
 
   async scan(): Promise<FileScan> {

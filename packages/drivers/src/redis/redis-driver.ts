@@ -19,7 +19,7 @@ import type {
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { isListening } from '../is-listening.js';
-import { hasHomeFile, settingsToRead } from '../kinds/backup-histories.js';
+import { settingsToRead } from '../kinds/backup-histories.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { discard, installRestored, previewRestore, type Site, setAside } from './backup/directories.js';
 import { RedisBackup } from './backup/redis-backup.js';
@@ -107,7 +107,13 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const { peers, settings } = this.#instance;
       // A call that has ended sends nothing more, and what it had sent on this connection ran before INFO.
       const staysReadOnly = isLast && !isPrimary(info) && info.slave_read_only === '1';
-      return { ...data, ...roleOf(info, peers), fault, staysReadOnly, isVolatile: isVolatile(info, persistenceOf(settings)) };
+      return {
+        ...data,
+        ...roleOf(info, peers),
+        fault,
+        staysReadOnly,
+        isVolatile: isVolatile(info, persistenceOf(settings)),
+      };
     });
   }
 
@@ -138,11 +144,10 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
 
   prepareStart(call: Call): Promise<void> {
     return this.#whileStopped(call, async () => {
+      if (this.#instance.peers.length === 1) await this.#directory.requireOwnLinks();
       await this.#data.trimTornEnd(call);
       await this.#prepareFiles();
-      this.#data.volume.noteStart();
-      if (this.backup !== undefined || hasHomeFile(this.#directory.path))
-        await this.#directory.noteHome(this.#instance.launch().ids);
+      await this.#data.noteStart();
     });
   }
 

@@ -168,8 +168,10 @@ export function configurationOf(
 export const withPassword = (configuration: string, password: string): string =>
   configuration.replace(/^requirepass .*$/m, () => `requirepass ${quote(password)}`);
 
-/** Reads the password back from what `configurationOf` wrote. */
-export function passwordIn(configuration: string): string | undefined {
-  const quoted = /^requirepass "(.*)"$/m.exec(configuration)?.[1];
+export const passwordIn = (configuration: string): string | undefined => valueIn(configuration, 'requirepass');
+
+/** Reads a value back from what `configurationOf` wrote. */
+export function valueIn(configuration: string, name: 'requirepass' | 'dir'): string | undefined {
+  const quoted = new RegExp(`^${name} "(.*)"$`, 'm').exec(configuration)?.[1];
   return quoted?.replace(/(\\x[0-9a-f]{2})+/g, (bytes) => Buffer.from(bytes.replaceAll('\\x', ''), 'hex').toString());
 }

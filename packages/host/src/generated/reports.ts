@@ -134,6 +134,7 @@ export const OBSERVATION = v.object({
   canResume: v.optional(v.boolean()),
   restartsInPlace: v.optional(v.boolean()),
   isDisplaced: v.optional(v.boolean()),
+  isCopied: v.optional(v.boolean()),
   volume: v.optional(VOLUME),
   isScanned: v.optional(v.boolean()),
 });
@@ -289,6 +290,7 @@ export const ROLE_REPORT = v.object({
   request: v.optional(SWITCHOVER_REQUEST),
   refusal: v.optional(v.object({ id: text, text: v.string() })),
   backup: v.optional(INSTANCE_BACKUP_REPORT),
+  advice: v.optional(v.object({ text: v.string(), next: v.optional(v.string()) })),
 });
 
 export const BACKUP_EVIDENCE = v.object({

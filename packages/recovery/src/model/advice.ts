@@ -1,7 +1,9 @@
 // Extracts the most useful parts of an incident, for pages and for `reknit incident`.
 
+import { isoTime } from '@reknit/base';
 import { means, type Said, said, say, type Wording } from '@reknit/base/codes';
-import { BACKUP_SUBJECT, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
+import { describeAge } from './format.js';
+import { BACKUP_SUBJECT, type Choice, type Incident, isAboutCondition, isFailover, SHARDS_SUBJECT } from './incident.js';
 import type { ChainLink, RootCause } from './root-cause.js';
 
 /** The command that takes the incident further, as far as its record tells; undefined once it is over. */
@@ -9,10 +11,19 @@ export function nextCommand(incident: Incident): string | undefined {
   const { id, subject, phase } = incident;
   if (phase.kind === 'resolved' || phase.kind === 'expired') return undefined;
   if (subject === SHARDS_SUBJECT) return phase.kind === 'verifying' ? 'reknit check' : 'reknit status';
-  if (phase.kind === 'awaiting-approval') return `reknit approve ${id} --plan ${phase.fingerprint}`;
+  if (phase.kind === 'awaiting-approval')
+    return incident.plan?.choices?.[0]?.command ?? `reknit approve ${id} --plan ${phase.fingerprint}`;
   if (phase.kind === 'escalated') return commandByHand(incident, { text: phase.reason, ...phase });
   return phase.kind === 'rejected' ? commandByHand(incident, '') : `reknit why ${subject}`;
 }
+
+export function describeChoice({ text, until, command }: Choice, wall: number): string {
+  const age = until === undefined ? '' : ` (data of ${isoTime(until)}, ${describeAge(Math.max(0, wall - until))} old)`;
+  return `${text}${age}${command === undefined ? '' : `:  ${command} `}`;
+}
+
+export const describeChoices = (choices: readonly Choice[], wall: number): string =>
+  `what loses least comes first: ${choices.map((each) => describeChoice(each, wall)).join('; or ')}`;
 
 export function sayRootCause({ summary, confidence, code, values }: RootCause): Said {
   const cause = said({ text: summary, code, values });

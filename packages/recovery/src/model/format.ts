@@ -26,3 +26,15 @@ export function formatBytes(bytes: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
   return `${Number((bytes / 1000 ** power).toFixed(1))} ${UNITS[power]}`;
 }
+
+const AGE_UNITS: readonly (readonly [name: string, ms: number])[] = [
+  ['days', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+];
+
+/** Uses the largest unit of which at least two have passed. */
+export function describeAge(ms: number): string {
+  const [name, unitMs] = AGE_UNITS.find(([, each]) => ms >= 2 * each) ?? ['s', 1000];
+  return `${Math.max(0, Math.round(ms / unitMs))} ${name}`;
+}

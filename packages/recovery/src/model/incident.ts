@@ -77,6 +77,14 @@ export interface PlanStep extends Coded {
   readonly coded?: { readonly skipped?: Coded | undefined };
 }
 
+/** One thing that an operator can do for a database that has lost data. */
+export interface Choice {
+  readonly text: string;
+  /** The wall-clock time up to which it keeps the writes, if that is known. */
+  readonly until?: number | undefined;
+  readonly command?: string | undefined;
+}
+
 export interface Plan {
   readonly steps: readonly PlanStep[];
   /** The number of attempts begun before this plan was made, if any. Their runs belong to an earlier plan. */
@@ -89,6 +97,8 @@ export interface Plan {
   readonly expectedDurationMs: number;
   /** The state from which the driver has computed the loss, if it has. An approval is bound to it. */
   readonly grounds?: string;
+  /** The plan among the other things that an operator can do. What loses least comes first. */
+  readonly choices?: readonly Choice[];
 }
 
 export type StepOutcome = 'succeeded' | 'failed' | 'interrupted';

@@ -146,6 +146,8 @@ export interface Observation extends FileScan {
   readonly restartsInPlace?: boolean | undefined;
   /** Its process does not use what now lies at the path of its data, for example because a volume was mounted there. */
   readonly isDisplaced?: boolean | undefined;
+  /** These data were backed up from another directory, whose server may still run. `initialize` gives them a history of their own. */
+  readonly isCopied?: boolean | undefined;
   /** The engine adds these two from `volume` and `scan`. */
   readonly volume?: Volume | undefined;
   readonly isScanned?: boolean | undefined;

@@ -52,7 +52,7 @@ export function copyOf(words: string): Copy {
   return { kind, place } as Copy;
 }
 
-export const COPIES: readonly Copy[] = [
+const COPIES: readonly Copy[] = [
   ...['absent', 'empty', 'foreign', 'unknown', 'following, ahead', 'kept, ahead', 'damaged, unreadable', 'damaged, ahead'],
   ...['current, far behind', 'current, behind', 'current', 'written by hand, ahead'],
   ...['restarted, far behind', 'restarted, behind', 'restarted', 'restarted, ahead', 'restarted, forked'],

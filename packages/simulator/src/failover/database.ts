@@ -1,6 +1,15 @@
 // A model of one database instance. `durable` behaves like PostgreSQL. `volatile` and `restoring` behave like Redis without and
 // with persistence: they lose their own position with their process, and following overwrites their data.
-import type { Extent, FileScan, Observation, Peer, Position, ReplicaSet } from '@reknit/recovery';
+import {
+  type Extent,
+  type FileScan,
+  newHistory,
+  type Observation,
+  type Peer,
+  type Position,
+  type ReplicaSet,
+  withGeneration,
+} from '@reknit/recovery';
 import { extentOf, type Files, type History, lineageUpTo, type OutsideWrites, WRITE_BYTES } from './files.js';
 import type { FailoverWorld } from './world.js';
 
@@ -18,7 +27,7 @@ export type AdminCommand = (typeof ADMIN_COMMANDS)[number];
 export const COMMAND_FAULTS = ['is refused', 'loses its answer', 'times out', 'hangs'] as const;
 export type CommandFault = (typeof COMMAND_FAULTS)[number];
 
-const SOUND = { isDamaged: false, readable: undefined, isTorn: false, outside: undefined } as const;
+const SOUND = { isDamaged: false, readable: undefined, isTorn: false, isCopied: false, outside: undefined } as const;
 
 export class Database {
   readonly name: string;
@@ -63,6 +72,7 @@ export class Database {
   isDamaged = false;
   readable: number | undefined;
   isTorn = false;
+  isCopied = false;
   outside: OutsideWrites | undefined;
   /** Until then its sound files do not load, for example for lack of memory. */
   failsToLoadUntil = 0;
@@ -174,9 +184,9 @@ export class Database {
   }
 
   get files(): Files {
-    const { data, dataset, hasUnloggedRows, isDamaged, readable, isTorn, outside } = this;
+    const { data, dataset, hasUnloggedRows, isDamaged, readable, isTorn, isCopied, outside } = this;
     const hidden = { lineage: this.#lineage, incarnation: this.#incarnation, isCleanlyStopped: this.#isCleanlyStopped };
-    return { data, dataset, hasUnloggedRows, isDamaged, readable, isTorn, outside, log: [...this.log], ...hidden };
+    return { data, dataset, hasUnloggedRows, isDamaged, readable, isTorn, isCopied, outside, log: [...this.log], ...hidden };
   }
 
   /** A running process goes on with the files that it has opened. */
@@ -243,6 +253,9 @@ export class Database {
   }
 
   initialize(): void {
+    const { now } = this.#world;
+    if (this.isCopied) this.dataset = withGeneration(this.dataset!, Math.ceil(now), newHistory(now, '0123abcd'));
+    this.isCopied = false;
     if (this.data === 'present' && this.dataset !== undefined) return;
     Object.assign(this, { data: 'present', dataset: this.#newId() });
     if (this.kind !== 'durable') return;
@@ -277,6 +290,7 @@ export class Database {
       fault: this.isDiskFull ? 'its disk is full' : undefined,
       isVolatile: this.kind === 'volatile',
       isDisplaced: this.isDisplaced,
+      ...(this.isCopied && { isCopied: true }),
       hasOutsideWrites: this.#hasOutsideWrites,
       extent: this.isRunning || this.#isCleanlyStopped ? this.extent : undefined,
     };

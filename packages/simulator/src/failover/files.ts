@@ -24,6 +24,8 @@ export interface Files {
   readonly readable: number | undefined;
   /** They end inside a write, and load only once that end is trimmed. */
   readonly isTorn: boolean;
+  /** They were backed up from another directory. */
+  readonly isCopied: boolean;
   readonly outside: OutsideWrites | undefined;
 }
 

@@ -1,6 +1,7 @@
 // Scripted failures of a replicated database. Each throws if a promise is broken, so the mutation tests use them too.
 import type { FailoverSite } from '../../src/index.js';
 import { BAD_DISK_SCENARIOS } from './bad-disks.js';
+import { ONLY_COPY_SCENARIOS } from './only-copy.js';
 import { RESTORE_SCENARIOS } from './restores.js';
 import {
   ASYNC,
@@ -45,6 +46,7 @@ export const SCENARIOS = {
   ...RESTORE_SCENARIOS,
   ...BAD_DISK_SCENARIOS,
   ...UNKNOWN_COPY_SCENARIOS,
+  ...ONLY_COPY_SCENARIOS,
   'a killed primary is replaced by the synchronous replica within a second': scenario(SYNC, async (site) => {
     const successor = synchronous(site);
     site.primary.database.end('killed');

@@ -1,7 +1,7 @@
 // The archive_command of a database with `backup:`. It is a script beside the data, so a restored copy never has it, and a change of
 // the place needs no change of the server's settings.
 import { attempt, shellWord } from '@reknit/base';
-import { datasetOfCopy, HOME_FILE, hasHomeFile, homeOf, isHomeNoted } from '../../kinds/backup-histories.js';
+import { datasetOfCopy, HOME_FILE, hasHomeFile, homeOf, isCopiedAlone, isHomeNoted } from '../../kinds/backup-histories.js';
 import type { Values } from '../config-file.js';
 import { datasetOf, readControl, readOnlyMark, writeGeneration } from '../data-directory.js';
 import type { Layout } from '../layout.js';
@@ -68,6 +68,7 @@ export function pointArchiveAt(layout: Layout, place: Place): void {
 export async function prepareArchive(site: Site): Promise<void> {
   const { layout, instance } = site;
   const { backup } = instance.settings;
+  if (isCopiedAlone(layout.data, instance)) return forgetArchive(layout);
   if (backup !== undefined || hasHomeFile(layout.data)) attempt(() => noteHome(layout));
   if (backup === undefined) return forgetArchive(layout);
   await openPlace(site, backup, ownHistory(site))

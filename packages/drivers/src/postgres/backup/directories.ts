@@ -4,6 +4,7 @@ import { attempt } from '@reknit/base';
 import { type Call, originOf } from '@reknit/recovery';
 import { measureTrees } from '../../files/disk.js';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
+import { HOME_FILE, homeOf } from '../../kinds/backup-histories.js';
 import { chooseRoute, copyInto, entriesOf, moveAsidesOut, moveOut, OUTGOING, type Route } from '../../kinds/scratch-disk.js';
 import { savedDirectory } from '../archive/queue.js';
 import { datasetOf, noteManaged, refuseMountPoint, renewIncarnation, rewindMark } from '../data-directory.js';
@@ -64,6 +65,7 @@ export async function installRestored(site: Site, dataset: string, call: Call): 
   await moveWalToVolume(layout, restored);
   await setAside(site);
   noteManaged(layout, originOf(dataset));
+  layout.write(join(restored, HOME_FILE), homeOf(restored));
   renameDurably(restored, layout.data);
   await settleWalVolume(layout);
 }

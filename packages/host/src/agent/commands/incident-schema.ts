@@ -36,6 +36,15 @@ const PLAN = v.object({
   expectedLoss: text(),
   coded: v.optional(v.partial(v.object({ blastRadius: CODE, expectedLoss: CODE }))),
   expectedDurationMs: number(),
+  choices: v.optional(
+    list(
+      v.object({
+        text: text('what an operator can do, the plan among it; what loses least comes first'),
+        until: v.optional(number('the time up to which it keeps the writes')),
+        command: v.optional(text()),
+      }),
+    ),
+  ),
   since: v.optional(integer('attempts begun before it was made')),
   number: v.optional(integer('how many plans there were, this one among them')),
 });

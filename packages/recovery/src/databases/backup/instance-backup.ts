@@ -2,7 +2,9 @@
 // place, and does test restores. In either role it removes what restores have left.
 import { attempt, type Millis } from '@reknit/base';
 import type { Timer } from '@reknit/runtime';
+import type { Choice } from '../../model/incident.js';
 import type { Call } from '../../model/replication-driver.js';
+import type { RoleReport } from '../replication/contract.js';
 import { generationOf, historyOf, MAIN_HISTORY, originOf } from '../replication/generation.js';
 import { NEVER } from '../replication/state.js';
 import type { BackupDriver, BackupFailure, Survey } from './driver.js';
@@ -14,6 +16,7 @@ import type { BackupJob, BackupMemory, InstanceBackupReport, Verification } from
 import { type DatabaseRestore, type RestoreRequest, restoreDatabase } from './restore.js';
 import { BackupRunner, SURVEY_EVERY_MS } from './runner.js';
 import { damageOfSource, objectionToPlace } from './schedule.js';
+import { WayOut } from './way-out.js';
 
 const STEP_EVERY_MS: Millis = 500;
 const CHECK_EVERY_MS: Millis = 60_000;
@@ -33,6 +36,7 @@ export class InstanceBackup {
   readonly #ports: BackupPorts;
   readonly #exchange: JobExchange;
   readonly #calls: Calls;
+  readonly #wayOut: WayOut;
   readonly #turns: Turns = new Turns();
   #timer: Timer;
   #settings: BackupDriver['settings'] | undefined;
@@ -52,6 +56,7 @@ export class InstanceBackup {
     this.#ports = ports;
     this.#memory = ports.memory;
     this.#calls = new Calls(ports.clock);
+    this.#wayOut = new WayOut(ports, this.#calls);
     this.#exchange = new JobExchange(ports, (job, call) => this.#perform(job, call));
     this.#timer = ports.clock.after(0, () => this.#step());
   }
@@ -74,6 +79,11 @@ export class InstanceBackup {
       ...(this.#running?.runner.report() ?? ofReplica),
       ...this.#exchange.report(),
     };
+  }
+
+  /** Lists what an operator can do if this report shows lost data. */
+  choices(report: RoleReport): readonly Choice[] {
+    return this.#settings === undefined ? [] : this.#wayOut.choices(report);
   }
 
   /** Has the primary do the job, wherever that runs, and lists the place afterwards. */
@@ -155,6 +165,7 @@ export class InstanceBackup {
     this.#hearMemories(driver.settings.to);
     this.#cleanUp(driver, () => this.#isRestoreVerified());
     this.#exchange.serve();
+    this.#wayOut.step(this.#memory);
     if (this.#running === undefined) void this.#checkPlace(driver.settings.to);
     else this.#running.runner.step();
   }

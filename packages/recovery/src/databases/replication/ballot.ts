@@ -3,7 +3,7 @@
 import type { Extent, Observation, Position } from '../../model/replication-driver.js';
 import { type Content, contentOf, isUnmeasurable, type Server, serverOf } from './copy-kinds.js';
 import { isWithin, reaches } from './extent.js';
-import { lagBehind, type Reference, type RoleRecord, type Watermark } from './record.js';
+import { hadNoOther, lagBehind, type Reference, type RoleRecord, type Watermark } from './record.js';
 import { mayBePrimary } from './step.js';
 
 export interface Ballot {
@@ -39,8 +39,11 @@ interface Instance {
   readonly name: string;
   /** It is absent if the instance does not report. */
   readonly server: Server | undefined;
-  /** What the record says of this very copy. A Redis that has restarted is a new one, and so a plain `replica`. */
-  readonly office: 'last-primary' | 'synchronous' | 'replica';
+  /**
+   * What the record says of this very copy. Moved files make a new one, and so does the restart of a Redis. That is a plain `replica`,
+   * unless its instance was the only one.
+   */
+  readonly office: 'last-primary' | 'only-copy' | 'synchronous' | 'replica';
   /** Unless it is `none`, a person has been told of it, and its writes hold no election up. */
   readonly custody: 'none' | 'kept' | 'discarded';
   /** How far it has got, also without an extent. */
@@ -100,6 +103,7 @@ function candidateOf(ballot: Ballot, name: string, observation: Observation | un
 function officeOf({ record }: Ballot, name: string, observation: Observation | undefined): Instance['office'] {
   if (record === undefined || observation === undefined) return 'replica';
   if (isLastPrimary(record, name, observation)) return 'last-primary';
+  if (hadNoOther(record, name)) return 'only-copy';
   const isRecorded = record.synchronous.some((copy) => copy.name === name && copy.incarnation === observation.incarnation);
   return isRecorded ? 'synchronous' : 'replica';
 }

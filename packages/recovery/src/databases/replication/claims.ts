@@ -5,6 +5,7 @@ import type { Candidate, Field } from './ballot.js';
 import { isOfDatabase } from './copy-kinds.js';
 import { relationOf } from './extent.js';
 import { type Grounds, isAccountedFor } from './promotions.js';
+import type { RoleRecord } from './record.js';
 
 export const NO_LOSS = 'no acknowledged write';
 export const UNKNOWN_LOSS = 'an unknown amount of acknowledged writes';
@@ -49,8 +50,8 @@ export const lastPrimaryIn = ({ record, candidates }: Field): Candidate | undefi
  * @param late the absent instances that are left out of the comparison
  */
 export function claimOf(field: Field, own: Candidate, late: readonly string[]): Claim | undefined {
-  const { record, maxLagBytes } = field;
-  const { office, lacksAcknowledged, lagToReport } = own;
+  const { record } = field;
+  const { office, lacksAcknowledged } = own;
   // Without the record, nothing says which copy should have every write.
   if (record === undefined) return undefined;
   // The last primary has every write, unless its disk has lost some. Only flushed writes are replicated, so a copy that is ahead shows that.
@@ -58,6 +59,19 @@ export function claimOf(field: Field, own: Candidate, late: readonly string[]): 
     const isOutrun = copiesIn(field).some((other) => relationOf(own, other) === 'behind' && lacksWritesOf(field, own, other));
     return lacksAcknowledged || isOutrun ? undefined : lossless('last-primary', 'is the last primary, with all its data', 0);
   }
+  // The only copy may have been moved or copied. If it reaches the recorded position, there is nothing else to choose.
+  // A Redis may have lost what its persistence allows, and so never claims that it has lost nothing.
+  const isAlone = office === 'only-copy' && field.candidates.length === 1;
+  if (isAlone && own.loadedFrom === undefined && reachesRecordedPosition(own))
+    return lossless('last-primary', 'is the only copy, and reaches the recorded position', 0);
+  // No mode allows the loss that comes from putting older files back.
+  if (isAlone && predatesLastStart(field, own)) return undefined;
+  return claimAsSuccessor(field, record, own, late);
+}
+
+/** It continues the list. */
+function claimAsSuccessor(field: Field, record: RoleRecord, own: Candidate, late: readonly string[]): Claim | undefined {
+  const { office, lacksAcknowledged, lagToReport } = own;
   // A kept copy has missed every write since it was detached.
   if (own.custody !== 'none') return undefined;
   // Every commit has waited for the synchronous replica.
@@ -68,12 +82,21 @@ export function claimOf(field: Field, own: Candidate, late: readonly string[]): 
   // Only `async` allows a loss.
   if (record.mode !== 'async') return undefined;
   // It allows `maxLag` in a failover, and nothing in a switchover.
-  const isWithinMaxLag = lagToReport !== undefined && lagToReport <= maxLagBytes;
-  if (office === 'replica' && isWithinMaxLag && record.election?.cause !== 'switchover')
+  const isWithinMaxLag = lagToReport !== undefined && lagToReport <= field.maxLagBytes;
+  if (office !== 'synchronous' && isWithinMaxLag && record.election?.cause !== 'switchover')
     return { fitness: 'declared', grounds: 'within-max-lag', ...describeLag(lagToReport), waivedBytes: ANY_TAIL };
   // Once every instance has told what it holds, no better copy can turn up except on a volume that is away.
   const haveAllTold = field.candidates.every((each) => hasTold(each) || late.includes(each.name));
   return haveAllTold ? claimAsMostAdvanced(field, own, late) : undefined;
+}
+
+const reachesRecordedPosition = ({ lacksAcknowledged, lagToWatermark, lagToReport = 0 }: Candidate): boolean =>
+  !lacksAcknowledged && lagToWatermark === 0 && lagToReport === 0;
+
+/** A log enters each new history at once, and an orderly stop saves everything. Only a snapshot may stay behind in a crash. */
+function predatesLastStart({ record, watermark }: Field, { lacksAcknowledged, extent, loadedFrom }: Candidate): boolean {
+  const mustBeRecent = loadedFrom === 'log' || record?.election?.cause === 'stop';
+  return mustBeRecent && lacksAcknowledged && extent?.position.history !== watermark?.position.history;
 }
 
 const hasTold = (each: Candidate): boolean =>
@@ -121,10 +144,12 @@ const describeLag = (bytes: number): Reason => ({
 });
 
 /** Tells a person why a copy has no claim. It decides nothing. */
-export function whyNoClaim({ record }: Field, { office, custody, lagToReport }: Candidate): Reason {
+export function whyNoClaim({ record }: Field, { office, custody, lagToReport, lacksAcknowledged }: Candidate): Reason {
   if (record === undefined)
     return { why: 'has data, but the store has lost the record of the primary', loss: 'whatever only another copy has' };
   if (office === 'last-primary') return { why: 'is the last primary, but its disk has lost writes', loss: UNKNOWN_LOSS };
+  if (office === 'only-copy' && lacksAcknowledged) return { why: 'has older data than it has served', loss: UNKNOWN_LOSS };
+  if (office === 'only-copy') return { why: 'has other files, which are not known to have every write', loss: UNKNOWN_LOSS };
   if (custody !== 'none') return { why: 'has a copy that was kept apart', loss: 'every write since it was detached' };
   if (office === 'synchronous') return { why: 'is the synchronous replica, but its disk has lost writes', loss: UNKNOWN_LOSS };
   if (lagToReport === undefined) return { why: 'is behind the last primary by an unknown amount', loss: UNKNOWN_LOSS };

@@ -117,8 +117,10 @@ export interface RoleReport {
   readonly promised?: Ask | undefined;
   readonly request?: SwitchoverRequest | undefined;
   readonly refusal?: { readonly id: Name; readonly text: string } | undefined;
-  /** The role machine neither writes nor reads it. */
+  /** The role machine neither writes nor reads these two. */
   readonly backup?: InstanceBackupReport | undefined;
+  /** What an operator can do about its lost data, and the command of the first choice if that has one. */
+  readonly advice?: { readonly text: string; readonly next?: string | undefined } | undefined;
 }
 
 export interface HeardReport {

@@ -324,13 +324,24 @@ export function takeIfApproved(step: Step, own: Verdict, current: Observation, f
   return say('promotion.needs-approval', { reason: failover.detail });
 }
 
+const ADOPTION: Pick<Verdict, 'grounds'> & Partial<Verdict> = { grounds: 'adopted', founds: true };
+
+/**
+ * A copy cannot be told from a move, and its original may still write to the backup. So the only instance adopts copied data, which
+ * gives them a history of their own. Restored data have been given theirs.
+ */
+const mustAdoptCopy = ({ others }: Step, { isCopied }: Observation, grounds: Verdict['grounds']): boolean =>
+  isCopied === true && others.length === 0 && grounds !== 'founded' && grounds !== 'adopted';
+
 /** One transaction raises the epoch, takes the lease and empties the synchronous set. */
 export function take(
   step: Step,
-  { founds, fitness, grounds, waivedBytes = 0, shown = [] }: Pick<Verdict, 'grounds'> & Partial<Verdict>,
+  verdict: Pick<Verdict, 'grounds'> & Partial<Verdict>,
   current: Observation,
   failover: Failover | undefined,
 ): undefined {
+  const adoptsCopy = mustAdoptCopy(step, current, verdict.grounds);
+  const { founds, fitness, grounds, waivedBytes = 0, shown = [] } = adoptsCopy ? ADOPTION : verdict;
   const { dataset, incarnation, position, role, extent } = current;
   const { self, view, record } = step;
   const { peers, mode, leaseMs } = view.settings;
@@ -369,6 +380,7 @@ export function take(
     promotions: withPromotion(record === undefined ? [] : record.promotions, promoting),
   };
   if (!step.mayWrite) return;
+  if (adoptsCopy) step.tell('its data were copied from another directory, so they begin a new history in the backup');
   self.taking =
     founds === true
       ? { failover, process: undefined, resumes: false }

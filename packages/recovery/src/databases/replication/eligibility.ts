@@ -95,8 +95,9 @@ function whyNotReady(field: Field, own: Candidate): string | undefined {
   const { server, office } = own;
   if (server === 'primary') return 'is not fenced';
   if (server === 'following') return 'has not left the last primary yet';
+  const wasPrimary = record === undefined || office === 'last-primary' || office === 'only-copy';
   // Only the last primary may start as a primary. Any other copy stands for election as a running replica.
-  if (server === 'resumable' && record !== undefined && office !== 'last-primary') return 'is stopped';
+  if (server === 'resumable' && !wasPrimary) return 'is stopped';
   if (server === 'stopped' || server === 'starting') return `is ${server}`;
   // A fault bars only a copy that would take the role from another one.
   const isSuccessor = record !== undefined && office !== 'last-primary' && !isChosen(field, own);

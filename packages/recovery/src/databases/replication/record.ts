@@ -108,6 +108,10 @@ export const formatOf = ({ restoring, superseded }: Pick<RoleRecord, 'restoring'
 export const superseding = (record: RoleRecord | undefined, dataset: string | undefined): RoleRecord['superseded'] =>
   dataset === undefined ? record?.superseded : [...(record?.superseded ?? []), dataset].slice(-SUPERSEDED_MAX);
 
+/** The database had no other instance in the last term, so no other copy can have a later write. */
+export const hadNoOther = ({ primary, instances }: RoleRecord, name: string): boolean =>
+  name === primary && instances.every((each) => each === name);
+
 export const isSuperseded = (record: RoleRecord | undefined, { data, dataset = '' }: Observation): boolean =>
   data === 'present' && record?.superseded?.includes(dataset) === true;
 

@@ -2,6 +2,7 @@
 // stands for election while it is stopped, and its start waits for its lease and its watchdog.
 import type { Observation } from '../../model/replication-driver.js';
 import { isLastPrimary } from './ballot.js';
+import { hadNoOther } from './record.js';
 import type { Term } from './state.js';
 import type { Step } from './step.js';
 import { endTerm, isWithinDeadline } from './term.js';
@@ -11,8 +12,8 @@ export function startingRole(step: Step, observation: Observation): 'primary' | 
   const { record, self } = step;
   const { term } = self;
   if (record?.restoring?.on === step.name) return 'replica';
-  if (observation.canResume !== true || (record !== undefined && !isLastPrimary(record, step.name, observation)))
-    return 'replica';
+  const wasPrimary = record === undefined || isLastPrimary(record, step.name, observation) || hadNoOther(record, step.name);
+  if (observation.canResume !== true || !wasPrimary) return 'replica';
   const isHeld = term?.resumes === true && term.process === undefined && term.armedAt !== undefined && term.ending === undefined;
   return isHeld && isWithinDeadline(step, term) ? 'primary' : undefined;
 }

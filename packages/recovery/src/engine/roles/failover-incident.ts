@@ -4,7 +4,8 @@ import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import type { Failover } from '../../databases/replication/contract.js';
 import { labelOf } from '../../databases/replication/step.js';
-import { amend, enter, type Incident, isFailover, isFinal, openIncident, type Plan } from '../../model/incident.js';
+import { describeChoices } from '../../model/advice.js';
+import { amend, type Choice, enter, type Incident, isFailover, isFinal, openIncident, type Plan } from '../../model/incident.js';
 import { incidentId } from '../../model/incident-id.js';
 import type { Peer } from '../../model/replication-driver.js';
 import { fingerprintOf, isApproved } from '../../recover/fingerprint.js';
@@ -33,6 +34,7 @@ export class FailoverIncident {
   #rejectedEpoch: number | undefined;
   #seenAt: Millis;
   #seen: Failover | undefined;
+  #choices: readonly Choice[] = [];
 
   constructor(options: FailoverIncidentOptions) {
     const { host, component, self } = options;
@@ -43,6 +45,8 @@ export class FailoverIncident {
     // A rejection outlasts the agent.
     if (this.open?.phase.kind === 'rejected') this.#rejectedEpoch = epochOf(this.open.plan);
     this.#epoch = this.#rejectedEpoch;
+    // The data may have been exchanged since the last agent asked, so its plan is not shown in place of a new one.
+    if (this.open?.phase.kind === 'awaiting-approval' && !isApproved(this.open)) this.#seenAt -= EXPIRE_AFTER_MS;
   }
 
   get rejectedEpoch(): number | undefined {
@@ -60,9 +64,10 @@ export class FailoverIncident {
   }
 
   /** @param hasReplica a replica streams from this instance */
-  follow(failover: Failover | undefined, hasReplica: boolean): void {
+  follow(failover: Failover | undefined, hasReplica: boolean, choices: readonly Choice[] = this.#choices): void {
     const now = this.#options.host.runtime.clock.now();
     this.#seen = failover;
+    this.#choices = choices;
     // The return of a primary that was merely stopped is no news.
     if (failover === undefined || (failover.isInPlace && ['restart', 'stop'].includes(failover.election.cause))) {
       if (now - this.#seenAt >= EXPIRE_AFTER_MS) this.expire('this instance is not promoted after all');
@@ -168,6 +173,7 @@ export class FailoverIncident {
       ...costsOf({ blastRadius, expectedLoss: loss }),
       expectedDurationMs: 1000,
       grounds,
+      ...(this.#choices.length > 0 && { choices: this.#choices }),
     };
   }
 
@@ -176,18 +182,27 @@ export class FailoverIncident {
     const { host, reporter } = this.#options;
     const [open, at] = [this.open, host.stamp()];
     if (open === undefined || (open.phase.kind !== 'planned' && open.phase.kind !== 'awaiting-approval')) return;
-    if (open.phase.kind === 'awaiting-approval' && open.plan?.grounds === failover.grounds && at < open.phase.expiresAt) return;
+    if (open.phase.kind === 'awaiting-approval' && open.plan?.grounds === failover.grounds && at < open.phase.expiresAt)
+      return this.#renewChoices(open, failover);
     const planned = amend(open, { plan: this.#planOf(failover) });
     const fingerprint = fingerprintOf(planned);
     const waiting = enter(planned, { kind: 'awaiting-approval', at, fingerprint, expiresAt: at + host.settings.approvalMs });
-    const text = `there is no primary, and the plan needs an approval because ${failover.detail}. The plan: ${describe(planned.plan)}`;
+    const choices = this.#choices.length === 0 ? '' : `. Of your choices, ${describeChoices(this.#choices, host.wall())}`;
+    const text = `there is no primary, and the plan needs an approval because ${failover.detail}. The plan: ${describe(planned.plan)}${choices}`;
     reporter.page(
       waiting,
       say('page.failover-approval', { reason: `${open.subject}: ${text}` }),
       fingerprint,
-      approveCommand(waiting),
+      this.#choices[0]?.command ?? approveCommand(waiting),
     );
     this.#publish(waiting, `${text}: ${approveCommand(waiting)}`);
+  }
+
+  /** A backup may be read only after the plan was offered. That changes neither its fingerprint nor its approval. */
+  #renewChoices(open: Incident, failover: Failover): void {
+    if (this.#choices.length === 0 || JSON.stringify(open.plan?.choices) === JSON.stringify(this.#choices)) return;
+    const text = describeChoices(this.#choices, this.#options.host.wall());
+    this.#publish(amend(open, { plan: this.#planOf(failover) }), text, 'progress');
   }
 
   #promote(failover: Failover): void {

@@ -8,6 +8,7 @@ import type { HeardReport, RoleReport, RoleRestraint, RoleView } from '../../dat
 import { RoleExecutor } from '../../databases/replication/executor.js';
 import { withLeaseAt } from '../../databases/replication/lease.js';
 import { mayBePrimary } from '../../databases/replication/step.js';
+import { describeChoices } from '../../model/advice.js';
 import type { Peer, ReplicationSettings } from '../../model/replication-driver.js';
 import { reasonOf, whyNot } from '../../recover/why-not.js';
 import type { Executor } from '../executor.js';
@@ -84,7 +85,7 @@ export class RoleInstance {
         this.#last = { report: this.#withBackup(this.#withFencing(report)), at: clock.now() };
         if ((this.#process ?? this.#ended) !== this.#ended) this.#ended = undefined;
         if (this.#process !== undefined || report.activity !== undefined) this.activeAt = clock.now();
-        this.incident.follow(failover, (report.observation?.replicas?.length ?? 0) > 0);
+        this.incident.follow(failover, (report.observation?.replicas?.length ?? 0) > 0, this.backup.choices(report));
       },
     });
     this.backup = this.#newBackup(key);
@@ -116,7 +117,10 @@ export class RoleInstance {
 
   #withBackup(report: RoleReport): RoleReport {
     const backup = this.backup.report();
-    return backup === undefined ? report : { ...report, backup };
+    if (backup === undefined) return report;
+    const choices = this.backup.choices(report);
+    const advice = choices[0] && { text: describeChoices(choices, this.#options.host.wall()), next: choices[0].command };
+    return { ...report, backup, advice };
   }
 
   /** Nobody hands over to a replica that cannot be fenced. Such a primary may outlive its lease, so replacing it needs an approval. */

@@ -4,9 +4,9 @@
 import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { sayExit } from '../../model/facts.js';
+import { describeAge } from '../../model/format.js';
 import type { Incident } from '../../model/incident.js';
 import type { SubjectReport } from '../../report/health/evidence.js';
-import { describeAge } from '../../report/health/hosts.js';
 import type { HostContext } from '../host-context.js';
 
 const CRASHES_MIN = 5;

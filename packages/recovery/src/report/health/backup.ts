@@ -2,9 +2,9 @@
 
 import type { Millis } from '@reknit/base';
 import { cleaned, joined, say, withCode } from '@reknit/base/codes';
+import { describeAge } from '../../model/format.js';
 import { BACKUP_ID, conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import { type BackupEvidence, type HealthEvidence, isInMaintenance, isReporting, nameIfRemote } from './evidence.js';
-import { describeAge } from './hosts.js';
 
 /** The storage is checked several times within this time. */
 export const CONFIRMED_WITHIN_MS: Millis = 60_000;

@@ -3,6 +3,7 @@
 import { say } from '@reknit/base/codes';
 import { problemKindOf } from '../../databases/backup/problem-kinds.js';
 import type { InstanceBackupReport } from '../../databases/backup/report.js';
+import { describeAge } from '../../model/format.js';
 import { CONFIRMED_WITHIN_MS } from './backup.js';
 import {
   type BackupFigures,
@@ -13,7 +14,6 @@ import {
   type Judgement,
 } from './condition.js';
 import { type HealthEvidence, isInMaintenance, isReporting } from './evidence.js';
-import { describeAge } from './hosts.js';
 
 interface Instance extends InstanceBackupReport {
   readonly name: string;

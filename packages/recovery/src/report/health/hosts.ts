@@ -2,6 +2,7 @@
 
 import type { Millis } from '@reknit/base';
 import { joined, type Message, say, withCode } from '@reknit/base/codes';
+import { describeAge } from '../../model/format.js';
 import { conditionOf, type HealthCondition, type Judgement } from './condition.js';
 import {
   type CertificateEvidence,
@@ -80,15 +81,3 @@ export function certificateConditions(host: HostEvidence, { now }: HealthEvidenc
 /** A newer agent may report another kind. */
 const describeCertificates = ({ kind, ...reason }: NonNullable<CertificateEvidence['problem']>): Message =>
   say(kind === 'expired' || kind === 'expiring' ? `certificates.${kind}` : 'certificates.unusable', { reason });
-
-const UNITS: readonly (readonly [name: string, ms: Millis])[] = [
-  ['days', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-];
-
-/** Uses the largest unit of which at least two have passed. */
-export function describeAge(ms: Millis): string {
-  const [name, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['s', 1000];
-  return `${Math.max(0, Math.round(ms / unitMs))} ${name}`;
-}

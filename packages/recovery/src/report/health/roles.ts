@@ -213,16 +213,19 @@ function withoutPrimary(
   const lead = silent === undefined ? say(absence) : say(silence, { name: labelIn(silent) });
   const isBeginning = start !== 'over' && epoch <= 1 && reporting.every(({ report }) => report.problem === undefined);
   const held = reporting.find(({ report }) => report.restraint?.next !== undefined);
+  const advising = reporting.find(({ report }) => report.advice !== undefined);
+  const { text: choices = [], next = 'reknit incidents' } = advising?.report.advice ?? {};
+  const waiting = advising ?? asking;
   const advice =
-    asking !== undefined
-      ? { next: 'reknit incidents', nextOn: nameIfRemote(asking.host) }
+    waiting !== undefined
+      ? { next, nextOn: nameIfRemote(waiting.host) }
       : held !== undefined
         ? { next: held.report.restraint?.next, nextOn: nameIfRemote(held.host) }
         : { next: base.next ?? `reknit why ${all[0]?.report.component}` };
   return {
     ...base,
     state: silent === undefined && start !== 'uninformed' ? 'down' : 'unknown',
-    reason: joined([lead, ...reasons, ...(base.state === 'ok' || isTold ? [] : [base.reason])]),
+    reason: joined([lead, ...reasons, ...(base.state === 'ok' || isTold ? [] : [base.reason]), ...[choices].flat()]),
     ...advice,
     outage: true,
     // A stop of one replica does not excuse the loss of the primary.
