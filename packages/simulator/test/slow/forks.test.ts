@@ -98,3 +98,12 @@ test('a stranded shard continues from its resigned leader, although a learner ho
   ];
   expectHealingAfter({ seed: 940_117, protocol: 'raft' }, steps);
 });
+
+test('an outvoted replica makes no majority for a member that comes back later with its history', () => {
+  const steps = [
+    /^n3 .*no longer serves.*orders\/0/,
+    /^n5 a peer has another history.*orders\/0/,
+    /^n5 .*no longer serves.*orders\/0/,
+  ];
+  expectHealingAfter({ seed: 1_050_060, protocol: 'raft' }, steps);
+});

@@ -225,7 +225,9 @@ export class Comparison {
       this.askAll();
     }
     peer.standing = standing;
-    peer.agreed = standing.kind === 'agrees' ? Math.min(this.#history.index, report.outline.applied) : 0;
+    // An outvoted replica never votes again, so it backs no history.
+    const isOutvoted = report.isLeaving && report.ignores && report.backed === 0;
+    peer.agreed = standing.kind === 'agrees' && !isOutvoted ? Math.min(this.#history.index, report.outline.applied) : 0;
     if (standing.kind === 'agrees') return;
     this.#awaitsReports = true;
     this.#host.forks.watch();
@@ -303,7 +305,7 @@ export class Comparison {
       outline: isWhole ? whole : outlineFrom(whole, agreed),
       isWhole,
       asks: isAsked,
-      ignores: standing.kind === 'suspect',
+      ignores: standing.kind === 'suspect' || this.isOutvoted,
       isLeaving: this.#host.forks.isLeaving,
       leads: role === 'leader',
       backed: this.backed,

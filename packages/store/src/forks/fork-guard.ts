@@ -1,6 +1,6 @@
 // Decides what a member does when its groups find another history at a peer:
 //
-//  1. It serves no group in which it differs from a peer, unless a majority is on its side.
+//  1. It serves no group in which it differs from a peer, unless a majority is on its side and prevails over any other.
 //  2. Once a majority is on the other side, it is *outvoted*. It notes that durably, serves nothing, and no longer votes in that group.
 //  3. It stops, so that it can be replaced, as soon as each of its other groups has a majority without it. It asks the leader of
 //     `_system` to move its replica of any shard that has none, because the other voters may be leaving too.
@@ -149,7 +149,7 @@ export class ForkGuard {
         : `${this.#verdict}; it stays while keyspace ${this.#neededBy} has no majority without it`;
     // `_system` says which members and shards there are, so a doubt about it concerns every group.
     const groups = [...this.#host.groups].filter((each) => (group ?? each) === each || each.name === '_system');
-    const doubts = groups.flatMap((each) => unbackedFork(each) ?? this.#storedFork(each) ?? []);
+    const doubts = groups.flatMap((each) => unbackedFork(each) ?? this.#storedFork(each) ?? this.#lostFork(each) ?? []);
     if (doubts.length === 0) return undefined;
     return `the history of this member parts from that of a peer ${describeForks(doubts)}, and no majority is on its side`;
   }
