@@ -131,6 +131,28 @@ describe.each(['postgres', 'redis'] as const)('the only copy of a %s', (driver) 
     expect(project.notes()).toEqual(['first']);
   });
 
+  test('is restored into a new history if it is an outdated copy of a project', async () => {
+    const project = await openProject(driver, 'with a backup');
+    const { bench, must } = project;
+    await project.verified();
+    await must('down');
+    project.copy('shop/var/db', 'old');
+    expect(await project.up()).toMatchObject({ code: 0 });
+    project.write('second');
+    await must('backup', 'now', '--component', 'db');
+    await must('down');
+    project.copy('shop', 'copied');
+    fs.rmSync(project.data('copied'), { recursive: true });
+    project.copy('old', 'copied/var/db');
+    const original = mainHistory(bench);
+
+    expect((await project.up('copied')).code).not.toBe(0);
+    await must('restore', '--component', 'db', '--confirm', 'db');
+    expect(project.notes()).toEqual(['first', 'second']);
+    await must('backup', 'now', '--component', 'db');
+    expect(mainHistory(bench)).toBe(original);
+  });
+
   test('is offered its backup before older data and before an empty start, and is restored from it', async () => {
     const project = await openProject(driver, 'with a backup');
     const { bench, must } = project;

@@ -119,6 +119,10 @@ function whyNotOwn({ from, history }: RestoreRequest, { place, name, owner }: Ch
     : `the history ${name} in ${place} is not the one that this database writes to:`;
 }
 
+/** Data that were copied here share their history with an original, which may still write to it. */
+const staysInHistory = ({ owner }: ChosenHistory, { role }: BackupPorts): boolean =>
+  owner === 'self' && role.report().observation?.isCopied !== true;
+
 /** Once the restore is recorded nothing depends on this agent: the record has the way back, and any primary backs the new data up. */
 async function restoreInPlace(
   { by, allowUnusable, onStaged }: RestoreRequest,
@@ -127,7 +131,7 @@ async function restoreInPlace(
 ): Promise<DatabaseRestore> {
   const { ports, call } = context;
   const begunAt = ports.clock.wall();
-  const begun = source.owner === 'self' ? undefined : newHistory(ports.clock.wall(), ports.newId());
+  const begun = staysInHistory(source, ports) ? undefined : newHistory(ports.clock.wall(), ports.newId());
   const target = { generation: nextGeneration(ports), history: begun ?? source.name };
   const {
     time,
@@ -162,15 +166,15 @@ async function completeRestore({ dataset, begunAt, result }: Staged, context: Co
 
 /** A log holds every moment before its flush, whereas a snapshot is named by a moment after it. */
 async function prepareUndo(
-  { owner, reader }: ChosenHistory,
+  source: ChosenHistory,
   context: Context,
 ): Promise<{ readonly warnings: readonly string[]; readonly undo?: Undo }> {
   const { ports } = context;
   const before = Math.floor(ports.clock.wall());
   const warnings = await storeNewestWrites(context);
   if (warnings.length > 0) return { warnings };
-  const to = reader.isContinuous ? before : Math.ceil(ports.clock.wall());
-  return { warnings, undo: { to, history: owner === 'self' ? undefined : historyOf(datasetOf(ports)) } };
+  const to = source.reader.isContinuous ? before : Math.ceil(ports.clock.wall());
+  return { warnings, undo: { to, history: staysInHistory(source, ports) ? undefined : historyOf(datasetOf(ports)) } };
 }
 
 async function planRestore(
