@@ -277,19 +277,22 @@ function isSurelyPlanned(timeline: Timeline, id: string, moment: Moment): boolea
   return moment.stored && !mayHaveMoved && missing.every((instance) => isPlannedOn(timeline.homeOf(instance, moment.from)));
 }
 
-/** A copy is set aside only after the promotion of a replica that had just restarted, or whose agent had. */
+/** A copy is set aside only after a promotion that rests on a replica which had just restarted, or whose agent had. */
 function hasPromotedRestarted(timeline: Timeline, until: number): boolean {
   const { moments } = timeline;
   const led = moments.filter(({ data, to }) => data?.primary !== undefined && to <= until);
-  return led.some(({ data, from, processes }, at) => {
+  return led.some(({ data, from, processes, serving }, at) => {
     const [primary, last] = [data!.primary!, led[at - 1]];
     if (last === undefined || last.data!.primary === primary) return false;
     // Without a primary nothing streams, however long ago the restart was.
     const since = Math.min(from - RESTARTED_MS, last.to);
-    const wasDown = (moment: Moment): boolean => moment.to <= from && moment.to >= since && !(primary in moment.serving);
-    const host = timeline.homeOf(primary, from);
-    const hadNoAgent = timeline.faultsDuring({ from: last.to, to: from }).some(({ orphaned }) => orphaned.includes(host));
-    return hadNoAgent || moments.some(wasDown) || last.processes?.[primary] !== processes?.[primary];
+    const orphaned = timeline.faultsDuring({ from: last.to, to: from }).flatMap((faults) => faults.orphaned);
+    const hasRestarted = (replica: string): boolean =>
+      orphaned.includes(timeline.homeOf(replica, from)) ||
+      moments.some((moment) => moment.to <= from && moment.to >= since && !(replica in moment.serving)) ||
+      last.processes?.[replica] !== processes?.[replica];
+    // The promoted one may only have been ahead of the synchronous replica.
+    return Object.keys(serving).some((instance) => instance !== last.data!.primary && hasRestarted(instance));
   });
 }
 
