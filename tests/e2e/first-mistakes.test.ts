@@ -175,3 +175,20 @@ test.runIf(process.geteuid?.() === 0)('a database that cannot run as root fails 
     .poll(async () => (await site.command('why')).output, { ...COMMAND_PACE, timeout: 60_000 })
     .toMatch(/tried again.*user: postgres/);
 });
+
+test('apply names a probe of the wrong port, and a dependency that is stopped', async ({ site }) => {
+  const declare = (port: number, env = {}) =>
+    site.declare({
+      cache: { command: 'sleep 600' },
+      app: { command: [NODE, '-e', server(site.port)], env, detect: probeOf(port), recover: { dependsOn: ['cache'] } },
+    });
+  declare(site.port);
+  await site.command('up', '-d', '-f', 'reknit.yaml');
+  await expect.poll(async () => (await site.command('status', '--json')).output, COMMAND_PACE).toMatch(/"uptimeMs": ?\d{5}/);
+  declare(site.port + 1);
+  const wrong = `it listens on port ${site.port}, but port ${site.port + 1} is probed`;
+  expect(await site.command('apply')).toMatchObject({ code: 1, output: expect.stringContaining(wrong) });
+  await site.command('stop', 'cache');
+  declare(site.port, { RELEASE: '2' });
+  expect((await site.command('apply', '--dry-run')).output).toContain('app may fail, because cache is stopped');
+});

@@ -92,6 +92,11 @@ test('on one machine, a change restarts only the program that has the password, 
   expect((await pids()).filter((each) => !before.includes(each))).toEqual([expect.stringMatching(/^web-1 /)]);
   expect(succeeded(await command('logs', '-n', '10000', 'agent', 'db', 'cache'))).toContain('has set the passwords of postgres');
 
+  site.write('db.env', envOf('new').replace('new-shop', 'third-shop'));
+  expect(succeeded(await command('passwords', 'db', '--set'))).toContain('web has another password in DATABASE_URL');
+  site.write('db.env', envOf('new'));
+  expect(succeeded(await command('passwords', 'db', '--set'))).not.toContain('another password');
+
   site.write('db.env', envOf('new').replace(/^POSTGRES.*/, ''));
   expectFailure(await command('apply', '--dry-run'), 1, /POSTGRES_PASSWORD is not set/);
   site.write('db.env', `${envOf('new')}TZ=UTC\n`);

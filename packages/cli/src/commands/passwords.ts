@@ -27,7 +27,7 @@ export async function passwords(
   const terminal = terminalFor(flags);
   const { line, paint } = terminal;
   const report = await askForPasswords({ component, set, force, by: userName(flags) }, flags.remote);
-  const { instances, hostsAgree, changed } = report;
+  const { instances, hostsAgree, changed, outdatedPrograms = [] } = report;
   if (flags.json === true) jsonDocument<'passwords'>({ format: 1, component, ...report });
   printTable(terminal, ['INSTANCE', 'USER', 'VARIABLE', 'PASSWORD'], instances.flatMap(rowsOf));
   line('');
@@ -35,7 +35,10 @@ export async function passwords(
   for (const each of failed) line(`  ${labelOf(each)} could not be compared: ${each.failure}`);
   if (changed.length > 0) {
     line(`  ${paint.green('✔')} Set for ${changed.map(({ user }) => user).join(', ')}. Sessions that are open go on.`);
-    line('  To restart the programs whose env files have changed, run  reknit apply');
+    for (const { program, variable } of outdatedPrograms)
+      line(`  warning: ${program} has another password in ${variable}: correct its env file, or it cannot log in again.`);
+    const flag = instances.some(({ host }) => host !== undefined) ? ' --fleet' : '';
+    line(`  To restart the programs whose env files have changed, run  reknit apply${flag}`);
   }
   const differing = instances.filter(({ users }) => users.some(({ state }) => state === 'differs')).map(labelOf);
   if (!hostsAgree) line('  The hosts declare different passwords: make them equal in the env files.');

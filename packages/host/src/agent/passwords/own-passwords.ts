@@ -4,7 +4,7 @@ import { slowDigest } from '@reknit/config';
 import { envFileEntries, type InstancePasswords, instantiate, type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { AgentError } from '../agent-error.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
-import type { Answered } from './reports.js';
+import type { Answered, PasswordsReport } from './reports.js';
 
 /** Without a component it is about all databases, and without a salt no digest is made. */
 export interface Question {
@@ -32,6 +32,12 @@ const digestOf = ({ declared }: InstancePasswords, salt: string): string =>
 const holds = (value: string, password: string): boolean =>
   value === password ||
   [password, encodeURIComponent(password)].some((each) => value.includes(`:${each}@`) || value.includes(`password=${each}`));
+
+/** The variable has the name of that password, or is a URL with that user. */
+const isMeantFor = (
+  [name, value]: readonly [string, string],
+  { user, variable }: InstancePasswords['declared'][number],
+): boolean => name === variable || value.includes(`://${user}:`);
 
 export class OwnPasswords {
   readonly #machine: Machine;
@@ -71,6 +77,20 @@ export class OwnPasswords {
         return `${program.name} would get the value of ${found.variable}, which is not the password of ${found.user} in ${found.component}; first run  reknit passwords ${found.component} --set , or correct the env file`;
     }
     return undefined;
+  }
+
+  /** Returns the programs whose env files lack the declared password of one of these users. */
+  outdatedPrograms(component: string, users: readonly string[]): NonNullable<PasswordsReport['outdatedPrograms']> {
+    const own = this.#instances().find((each) => each.component === component);
+    const declared = attempt(() => this.#machine.passwordsOf(own!.subject).declared) ?? [];
+    const changed = declared.filter(({ user }) => users.includes(user));
+    return this.#machine.components().flatMap((program) => {
+      if (program.replication !== undefined) return [];
+      const entries = attempt(() => envFileEntries(instantiate(program, { instance: 1, port: program.ports[0] }))) ?? [];
+      return [...new Map(entries)]
+        .filter((entry) => changed.some((each) => isMeantFor(entry, each) && !holds(entry[1], each.password)))
+        .map(([variable]) => ({ program: program.name, variable }));
+    });
   }
 
   #instances(): readonly Pick<Answered, 'component' | 'subject'>[] {

@@ -76,6 +76,10 @@ export class Passwords {
         .map(({ subject, host, users, failure }) => ({ subject, host, users, failure })),
       hostsAgree: groupsOf(before).length <= 1,
       changed,
+      outdatedPrograms: this.own.outdatedPrograms(
+        component,
+        changed.map(({ user }) => user),
+      ),
     };
   }
 

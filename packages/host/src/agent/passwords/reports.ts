@@ -31,6 +31,12 @@ export const PASSWORDS = v.object({
   instances: list(INSTANCE_PASSWORDS),
   hostsAgree: flag('whether all hosts that have answered declare the same passwords'),
   changed: list(v.pick(USER, ['user', 'variable']), 'the passwords that this command has set'),
+  outdatedPrograms: v.optional(
+    list(
+      v.object({ program: text(), variable: text() }),
+      'the programs of this host whose env files have another value than one that this command has set',
+    ),
+  ),
 });
 
 export const DIFFERING = list(v.object({ component: text(), users: list(v.pick(USER, ['user', 'variable'])) }));

@@ -10,6 +10,7 @@ import { fileWarnings } from '../checks/file-warnings.js';
 import { unenforcedLimits } from '../checks/unenforced-limits.js';
 import { type Running, restartedInPlace, warningsOfDatabases } from '../databases/database-warnings.js';
 import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
+import { warningsOfDownDependencies } from './down-dependencies.js';
 import { warningsOfFailedJobs } from './failed-jobs.js';
 import { type PlannedRelease, plannedReleases, warningsOfWithdrawn } from './planned-releases.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
@@ -89,6 +90,7 @@ function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answe
   );
   return [
     ...warningsOfFailedJobs({ components, subjects }, started),
+    ...warningsOfDownDependencies({ components, subjects }, started),
     ...unenforcedLimits(components),
     ...fileWarnings(components),
     ...components.flatMap(({ name }) => warningOfLinks(name, shares)),

@@ -240,7 +240,8 @@ export function describeWait(step: Step, view: StepView): string | undefined {
 function describeOwnWait(step: Step, view: StepView): string | undefined {
   const { state, reason, isOrdered, isOutdated } = view;
   if (isRemoval(step) || state === 'stopping') return 'its process to exit';
-  if (view.joining !== undefined && !isOutdated && view.hasSoaked) return `it to catch up: ${view.joining.text}`;
+  if (view.joining !== undefined && !isOutdated && (view.hasSoaked || view.joining.isFailing))
+    return `it to catch up: ${view.joining.text}`;
   if (state === 'held' || state === 'parked') return `its start, which is held back: ${reason}`;
   if (isOutdated && !isOrdered) return undefined;
   if (view.isJob) return 'the job to finish';

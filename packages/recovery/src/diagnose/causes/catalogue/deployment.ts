@@ -84,13 +84,16 @@ export const notListening: CauseEntry = {
   meaning: 'The program runs, but does not listen on the port that is probed.',
   fromState({ ports, probe, state }) {
     if (ports === undefined || probe?.outcome !== 'refused' || ports.listening.includes(ports.probed)) return undefined;
-    if (state === 'failing')
+    // It was well on other ports, which it still has, so the probe has changed.
+    const { usual = [] } = ports;
+    const hasNewProbe = usual.length > 0 && usual.every((port) => port !== ports.probed && ports.listening.includes(port));
+    if (state === 'failing' && !hasNewProbe)
       return {
         summary: say('cause.not-listening', { port: ports.probed }),
         support: 'guessed',
         nextStep: say('fix.not-listening.closed'),
       };
-    if (state !== 'starting' || ports.listening.every((port) => ports.usual?.includes(port))) return undefined;
+    if (state !== 'failing' && (state !== 'starting' || ports.listening.every((port) => usual.includes(port)))) return undefined;
     return {
       summary: say('cause.not-listening.other-port', { listening: ports.listening.join(', '), probed: ports.probed }),
       support: 'guessed',
