@@ -186,6 +186,32 @@ describe.each(['postgres', 'redis'] as const)('the only copy of a %s', (driver) 
     await must('restore', '--component', 'db', '--confirm', 'db');
     expect(project.notes()).toEqual(['first', 'second']);
   });
+
+  test('is offered its backup if data from before a copy or a restore are put back', async () => {
+    const project = await openProject(driver, 'with a backup');
+    const { bench, must } = project;
+    const putBack = async (name: string, offer: RegExp): Promise<void> => {
+      await must('down');
+      fs.rmSync(project.data(), { recursive: true });
+      fs.renameSync(bench.path(name), project.data());
+      bench.start('up', '-f', bench.path('copied/reknit.yaml'), '--data', bench.path('copied/.reknit'));
+      await expect.poll(async () => (await project.command('status', '--json')).output, PATIENCE).toMatch(offer);
+    };
+    await project.verified();
+    await must('down');
+    project.copy('shop/var/db', 'before-copy');
+    project.copy('shop', 'copied');
+    expect(await project.up('copied')).toMatchObject({ code: 0 });
+    await must('backup', 'now', '--component', 'db');
+    await must('down');
+    project.copy('copied/var/db', 'before-restore');
+    expect(await project.up()).toMatchObject({ code: 0 });
+    await must('restore', '--component', 'db', '--confirm', 'db');
+
+    await putBack('before-restore', /from before the last restore.*restore its .*reknit restore --component db ; or put back/);
+    await must('restore', '--component', 'db', '--confirm', 'db');
+    await putBack('before-copy', /from before the database began.*move these data away, and restore its/);
+  });
 });
 
 test('the only copy of a PostgreSQL keeps its unlogged rows when its data alone are copied', async () => {

@@ -3,10 +3,13 @@ import { isoTime } from '@reknit/base';
 import type { Choice } from '../../model/incident.js';
 import type { RoleReport } from '../replication/contract.js';
 import { reaches } from '../replication/extent.js';
+import { isEarlierCopy } from '../replication/generation.js';
+import { isSuperseded, type RoleRecord } from '../replication/record.js';
 import type { BackupDriver, Survey } from './driver.js';
 import type { BackupMemory } from './report.js';
 
-export type Shortfall = 'gone' | 'older' | 'damaged';
+/** `superseded` data are from before a restore, and `earlier` ones from before any other new history of the database. */
+export type Shortfall = 'gone' | 'older' | 'damaged' | 'superseded' | 'earlier';
 
 /** How far the backup reaches. Both times are absent if it holds nothing. */
 export type Reach =
@@ -15,11 +18,13 @@ export type Reach =
   | { readonly unknown: string };
 
 /** Older or damaged data are judged only for the only copy, because any other one may have more than the backup. */
-export function shortfallOf({ observation, declared, watermark, kept }: RoleReport): Shortfall | undefined {
+export function shortfallOf({ observation, declared, watermark, kept }: RoleReport, record?: RoleRecord): Shortfall | undefined {
   if (observation === undefined || kept !== undefined) return undefined;
   const { data, dataset, isDamaged, extent } = observation;
   if (data === 'absent' || data === 'empty') return 'gone';
   if (declared.length > 1) return undefined;
+  if (isSuperseded(record, observation)) return 'superseded';
+  if (isEarlierCopy(dataset, record?.dataset)) return 'earlier';
   if (isDamaged === true) return 'damaged';
   const isComparable = extent !== undefined && watermark !== undefined && watermark.dataset === dataset;
   return isComparable && !reaches(extent, watermark.position) ? 'older' : undefined;
@@ -36,12 +41,17 @@ export function reachOf(
   return { until: ranges.at(-1)?.to, verifiedUntil: range?.to ?? time };
 }
 
+const PUT_BACK: Choice = { text: 'put back the data on which it last ran' };
+
 /** Returns nothing if the backup is known to be empty, because there is no choice then. */
 export function choicesFor(shortfall: Shortfall, { component, observation }: RoleReport, reach: Reach): readonly Choice[] {
   const restores = restoresOf(component, reach);
   if (restores.length === 0) return [];
   if (shortfall === 'gone') return [...restores, { text: 'start empty and lose all data, by approving the plan' }];
   if (shortfall === 'damaged') return [...restores, { text: 'repair its files by hand' }];
+  if (shortfall === 'superseded') return [...restores, PUT_BACK];
+  if (shortfall === 'earlier')
+    return [...restores.map((each) => ({ ...each, text: `move these data away, and ${each.text}` })), PUT_BACK];
   const until = observation?.extent?.writtenAt;
   const present: Choice = { text: 'go on with the present data, by approving the plan', until };
   const isBetter = (restore: Choice): boolean => until === undefined || restore.until === undefined || restore.until > until;

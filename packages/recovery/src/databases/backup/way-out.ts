@@ -29,15 +29,20 @@ export class WayOut {
     const { role, clock } = this.#ports;
     const dataset = this.#waitingDataset;
     if (dataset === undefined) [this.#reach, this.#readAt] = [UNREAD, NEVER];
-    else if (!this.#isReading && clock.now() - this.#readAt >= READ_EVERY_MS && shortfallOf(role.report()) !== undefined)
+    else if (
+      !this.#isReading &&
+      clock.now() - this.#readAt >= READ_EVERY_MS &&
+      shortfallOf(role.report(), role.record) !== undefined
+    )
       void this.#read(dataset, memory);
   }
 
   /** There are choices only once nothing happens without a person. */
   choices(report: RoleReport): readonly Choice[] {
-    const shortfall = this.#waitingDataset === undefined ? undefined : shortfallOf(report);
+    const shortfall = this.#waitingDataset === undefined ? undefined : shortfallOf(report, this.#ports.role.record);
     const isAsking = report.coded?.whyNotPromoted?.code === 'promotion.needs-approval';
-    return shortfall !== undefined && (isAsking || shortfall === 'damaged') ? choicesFor(shortfall, report, this.#reach) : [];
+    const hasPlan = shortfall === 'gone' || shortfall === 'older';
+    return shortfall !== undefined && (isAsking || !hasPlan) ? choicesFor(shortfall, report, this.#reach) : [];
   }
 
   get #waitingDataset(): string | undefined {

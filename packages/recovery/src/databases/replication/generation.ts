@@ -27,6 +27,13 @@ export const originOf = (dataset: string): string => dataset.split('+', 1)[0]!;
 
 export const generationOf = (dataset: string): number => Number(dataset.split('+')[1] ?? 0);
 
+/** The data are this database's, but from before it began its present generation. */
+export const isEarlierCopy = (dataset: string | undefined, present: string | undefined): boolean =>
+  dataset !== undefined &&
+  present !== undefined &&
+  originOf(dataset) === originOf(present) &&
+  generationOf(dataset) < generationOf(present);
+
 /** Without a record, only the other copies tell an instance that it has missed a restore. */
 export const newestGeneration = (own: string | undefined, others: readonly string[]): string | undefined =>
   own &&

@@ -5,6 +5,7 @@ import { codeAndValues, type Said, say, textOf, type Wording, withCode } from '@
 import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { RoleReport, TermReport } from './contract.js';
+import { isEarlierCopy } from './generation.js';
 import { diskState } from './hung-disk.js';
 import { inspectionOf } from './inspection.js';
 import { describeKept, isDiscardedEarly, keptReport } from './kept-copy.js';
@@ -43,6 +44,9 @@ const isReplacing = ({ self }: Step): boolean =>
 function whyHeldForRestore(step: Step, observation: Observation): string | undefined {
   const { record } = step;
   if (keptReport(step) !== undefined && isSuperseded(record, observation)) return 'it has a kept copy from before a restore';
+  // Data are set aside only for a primary or for restored ones.
+  if (!isReplacing(step) && isSuperseded(record, observation) && step.others.length === 0 && record?.restoring === undefined)
+    return 'its data are from before the last restore';
   if (isReplacing(step) || isSuperseded(record, observation)) return 'a restore has replaced its data, which are set aside';
   return record?.restoring !== undefined && observation.dataset !== record.restoring.dataset
     ? 'a backup is being restored'
@@ -73,6 +77,8 @@ function whyHeldForData(step: Step, observation: Observation): string | undefine
     return `it has ${observation.data === 'absent' ? 'no' : 'damaged'} data, and waits for a primary`;
   if (!isForeign(observation, expectedDataset(step))) return undefined;
   if (record?.dataset === undefined) return 'no record confirms that its data are those of this database';
+  if (isEarlierCopy(observation.dataset, record.dataset))
+    return 'its data are from before the database began its present history, and Reknit does not overwrite them: move them away';
   return 'its directory holds the data of another database, which Reknit does not overwrite: move them away, or correct  data:';
 }
 
