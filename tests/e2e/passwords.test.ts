@@ -8,7 +8,7 @@ import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
 import { ACCOUNT, isRoot, scratch } from '../support/postgres-servers.js';
-import { type Ended, expectFailure, type Status } from '../support/reknit-command.js';
+import { type Ended, expectFailure, killWorkingIn, type Status } from '../support/reknit-command.js';
 
 const PATIENCE = { timeout: 120_000, interval: 1000 };
 const QUICK = { verify: [{ soak: '1s' }], rollout: { pause: '1s' } };
@@ -23,6 +23,7 @@ async function openSite() {
   fs.chmodSync(site.directory, 0o755);
   onTestFinished(async () => {
     await site.close();
+    killWorkingIn(top);
     fs.rmSync(top, { recursive: true, force: true, maxRetries: 10 });
   });
   const common = { data: join(top, '${subject}'), ...QUICK };

@@ -153,8 +153,7 @@ export class Workbench {
     // The agent first: it would start its nodes again.
     for (const pid of [...this.processes(' agent --config '), ...this.processes()]) killQuietly(pid);
     for (const pid of this.proxies()) killQuietly(pid);
-    // Redis and the workers of nginx overwrite their command lines.
-    for (const pid of findProcesses((each) => `${directoryOf(each)}/`.startsWith(`${this.directory}/`))) killQuietly(pid);
+    killWorkingIn(this.directory);
     rmSync(this.directory, { recursive: true, force: true });
   }
 
@@ -162,6 +161,11 @@ export class Workbench {
     const { REKNIT_ENDPOINTS: _, REKNIT_DATA: __, ...env } = process.env;
     return { cwd: this.directory, env: { ...env, XDG_STATE_HOME: this.path('state'), ...this.environment } };
   }
+}
+
+/** Redis and the workers of nginx overwrite their command lines, so they are found by their working directory. */
+export function killWorkingIn(directory: string): void {
+  for (const pid of findProcesses((each) => `${directoryOf(each)}/`.startsWith(`${directory}/`))) killQuietly(pid);
 }
 
 /** `atEnd` closes it. */
