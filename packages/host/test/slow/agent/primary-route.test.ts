@@ -260,7 +260,7 @@ describe('the sentinel', () => {
       expect(JSON.stringify(await asker.call('SENTINEL', 'master', 'db'))).toContain('s_down');
       b.serve(3);
       await expect.poll(() => heard, PATIENCE).toEqual([`db 127.0.0.1 ${databasePort} 127.0.0.2 ${databasePort}`, '?switch*']);
-      expect(JSON.stringify(await asker.call('SENTINEL', 'sentinels', 'db')).match(/127[.\d]+/g)).toEqual(['127.0.0.2']);
+      expect(JSON.stringify(await asker.call('SENTINEL', 'sentinels', 'db')).match(/127\.[.\d]+/g)).toEqual(['127.0.0.2']);
       await expect(asker.call('SENTINEL', 'failover', 'db')).rejects.toThrow('reknit switchover db');
     },
   );
