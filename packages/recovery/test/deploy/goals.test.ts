@@ -123,3 +123,9 @@ test('an order whose process the role has stopped is reached once the instance h
   );
   expect(statesOf(goal, db('stopping'), db('held', { joining: { text: 'kept', isKept: true } }))).toBe('pending failed');
 });
+
+test('a database that runs, but waits for the approval of its promotion, is down as in status', () => {
+  const open = [{ id: 'db-x', subject: 'db', phase: { kind: 'awaiting-approval' } }];
+  const { parts } = advanceGoal(UP, factsOf([instance('db-1', 'living')], { open }), 0);
+  expect(parts).toMatchObject([{ state: 'failed', standing: 'down', next: 'reknit incident db-x' }]);
+});

@@ -67,7 +67,7 @@ function advancePart(last: Part | undefined, own: SubjectStatus, aim: RunAim, fa
   const spentMs = (last?.spentMs ?? 0) + (isAtWork && last !== undefined ? passedMs : 0);
   const limitMs = limitOf({ own, aim, component });
   const givenUp = whyGivenUp(own, verdict, component === undefined);
-  const now: Part = { ...verdict, subject, standing: standingOf(own), rootCause, givenUp, oldEscalation, spentMs, ready };
+  const now: Part = { standing: standingOf(own), ...verdict, subject, rootCause, givenUp, oldEscalation, spentMs, ready };
   const advanced = { leftMs: limitMs - spentMs, hasIncident: (own.incident ?? own.escalated) !== undefined };
   // The retries of a failed start do not make it pending again.
   if (verdict.state === 'pending' && last?.state === 'failed')

@@ -10,6 +10,8 @@ export interface SubjectVerdict extends Verdict {
   readonly isIdle?: boolean;
   /** It waits only for what it depends on. */
   readonly awaitsDependency?: boolean;
+  /** It has a process, but does not do what it is for. */
+  readonly standing?: 'down';
 }
 
 export interface Judged {
@@ -141,7 +143,7 @@ function judgeWrites({ own, aim, facts, component }: Judged): SubjectVerdict {
   const instances = facts.status.subjects.filter(({ subject }) => componentOf(subject) === component.name);
   if (facts.isInFleet || instances.some(({ writes }) => writes?.isVerified === true)) return REACHED;
   const failover = facts.status.open.find(({ subject }) => subject === component.name);
-  if (failover?.phase.kind === 'awaiting-approval') return awaitingApproval(failover);
+  if (failover?.phase.kind === 'awaiting-approval') return { ...awaitingApproval(failover), standing: 'down' };
   const problem = own.writes?.problem;
   return pending(`it takes no writes yet${problem === undefined ? '' : `: ${problem}`}`);
 }
