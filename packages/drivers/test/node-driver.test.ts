@@ -140,7 +140,8 @@ describe('the node driver', () => {
   it('finds a process that was launched by an agent that is gone, by its token, and learns of its end', async () => {
     const driver = driverWith();
     const { process } = start(driver, 'incident-1/1/abcdef');
-    expect(driver.findLaunched('n1', 'incident-1/1/abcdef')).toEqual(process);
+    // A start returns while the kernel still loads the program, and /proc shows no environment until that is done.
+    await expect.poll(() => driver.findLaunched('n1', 'incident-1/1/abcdef')).toEqual(process);
     expect(driver.findLaunched('n1', 'incident-1/2/abcdef')).toBeUndefined();
     const gone = new Promise<ProcessEnd>((resolve) => driver.watch('n1', process, resolve));
     runtime.processes.signal(process, 'SIGKILL');
