@@ -81,6 +81,7 @@ const OF_ANY: Values = {
   'recover.maxConcurrent': [2],
   'rollout.failAfter': ['20s'],
   'rollout.pause': ['1s'],
+  'rollout.compare': [false],
 };
 
 export const OF_PROGRAM: Values = {
