@@ -408,12 +408,14 @@ describe('rounds', () => {
     // Its members are fixed too. tests/e2e/private-store.test.ts adds a store to a running machine.
     // Its agents keep their version. tests/e2e/one-machine.test.ts upgrades one.
     // It damages no copy of a database either. The simulator's mishaps and tests/release/kept-copies.test.ts choose among copies.
+    // Its databases have no passwords. tests/e2e/passwords.test.ts sets those of real ones.
     expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual([
       'choose-copy',
       ...SENT_FOR_DATABASE_BACKUPS,
       'use-nodes',
       'start-successor',
       'change-roster',
+      'passwords',
     ]);
   });
 
