@@ -48,6 +48,17 @@ test('only an escalation that is new, or a missed limit, fails a start', () => {
   expect(statesOf(UP, [0, overdue], [6000, overdue])).toBe('pending failed');
 });
 
+test('a refused start fails at once if its cause is known to last, and is otherwise retried', () => {
+  const coded = { reason: { code: 'incident.cannot-start' } };
+  const refused = (more) => [0, [instance('web-1', 'waiting', { process: undefined, coded, ...more })]];
+  expect(statesOf(UP, refused())).toBe('pending');
+  expect(statesOf(UP, refused({ rootCause: { confidence: 'confirmed', location: 'deployment' } }))).toBe('failed');
+  const warned = newGoal({ kind: 'up', obstacles: { web: 'its env file is not there' } });
+  expect(statesOf(warned, refused())).toBe('failed');
+  // A job that it depends on may still write the file.
+  expect(statesOf(warned, [0, [held('web-1', 'restraint.dependency-down')]])).toBe('pending');
+});
+
 test('a job without a declared limit may run longer than a program may start', () => {
   const overdue = [instance('job-1', 'starting', { isOverdue: true, escalated: 'new' })];
   const steps = [

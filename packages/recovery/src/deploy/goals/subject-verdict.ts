@@ -91,13 +91,16 @@ function failureOfStart(judged: Judged, incident: Incident | undefined): Subject
 
 /** Returns undefined unless it is plain before its limit that the start cannot succeed. */
 function hopelessStart({ own, aim, component }: Judged, incident: Incident | undefined): SubjectVerdict | undefined {
+  const obstacle = component && ownValue(aim.obstacles ?? {}, component.name);
   // The role of a database would only go on waiting for data.
-  const obstacle =
-    own.state === 'held' && component?.replication !== undefined ? ownValue(aim.obstacles ?? {}, component.name) : undefined;
-  if (obstacle !== undefined) return failed(obstacle, 'reknit config check');
-  // A program that takes long to exit would otherwise use up its whole limit.
+  if (obstacle !== undefined && own.state === 'held' && component?.replication !== undefined)
+    return failed(obstacle, 'reknit config check');
   const { confidence, location } = own.rootCause ?? {};
   const isIncurable = confidence === 'confirmed' && (location === 'deployment' || location === 'host');
+  // The engine retries a refused start without an incident. That helps only if the cause passes, such as a lack of processes.
+  const isRefused = own.coded?.reason?.code === 'incident.cannot-start';
+  if (isRefused && (obstacle !== undefined || isIncurable)) return failed(own.reason);
+  // A program that takes long to exit would otherwise use up its whole limit.
   return isIncurable && own.incident !== undefined && (incident?.attempt ?? 0) > 1 ? failed('it keeps exiting') : undefined;
 }
 
