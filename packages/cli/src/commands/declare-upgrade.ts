@@ -42,7 +42,7 @@ export function addUpgrade(program: ReknitCommand): void {
     .option('--snapshot <file>', 'where to save the snapshot (default: ./before-upgrade-TIME.db)')
     .option(
       '--timeout <duration>',
-      'how long to wait for the cluster at each step (default: 2m)',
+      'how long to wait for the cluster at each step (default: 2m, or 8s for a member that is down before the upgrade begins)',
       duration('--timeout', TIMEOUT_MAX),
     )
     .queries('upgrade-steps')

@@ -11,10 +11,12 @@ import { capture } from '../../../../tests/support/output.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
 import type { SupervisedCluster } from '../../../operations/src/cluster/start/supervised-cluster.js';
+import { rollUpgrade, TIMEOUT_MS } from '../../../operations/src/upgrade/roll.js';
 import { saveByRange } from '../../../operations/src/upgrade/save-data.js';
 import { CliError } from '../../src/cli-error.js';
 import { startCluster } from '../../src/embed/start-cluster.js';
 import { runProgram } from '../../src/program.js';
+import { ownVersion } from '../../src/version.js';
 
 const next = nextFormats('log');
 const RELEASED = next.released;
@@ -136,6 +138,31 @@ test('no host is named while a member is down', async () => {
   });
   await node.start();
 });
+
+test('a member that is down is refused within seconds, unless an upgrade has begun and may have restarted it', async () => {
+  const node = cluster.nodes[2]!;
+  await node.stop();
+  const beganAt = performance.now();
+  await expect(reknit('upgrade')).rejects.toThrow(/^no host may be stopped now: member \S+ does not serve/);
+  const refusedAfterMs = performance.now() - beganAt;
+  expect(refusedAfterMs).toBeLessThan(TIMEOUT_MS / 2);
+
+  await using system = createClient({ endpoints: cluster.endpoints, keyspace: '_system' });
+  const to = { knows: next.level, release: ownVersion() };
+  await system.put('reknit/upgrade', JSON.stringify({ from: { knows: RELEASED }, to }));
+  let restarted: Promise<unknown> | undefined;
+  const resumedAt = performance.now();
+  const onStep = (kind: string): void => {
+    if (kind === 'waiting' && performance.now() - resumedAt > refusedAfterMs) restarted ??= node.start();
+  };
+  const snapshot = join(scratchDirectory(), 'before.db');
+  const outcome = await rollUpgrade({ endpoints: cluster.endpoints.join(), release: ownVersion(), snapshot, onStep }).catch(
+    String,
+  );
+  await system.delete('reknit/upgrade');
+  await (restarted ?? node.start());
+  expect(outcome).toMatchObject({ direction: 'forward' });
+}, 150_000);
 
 test('without the Snapshot call the keys are saved as they were at one revision, with their leases', async () => {
   const directory = scratchDirectory();

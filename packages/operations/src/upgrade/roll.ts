@@ -26,7 +26,7 @@ import {
   successorOf,
 } from './order.js';
 import { type SavedData, saveData } from './save-data.js';
-import { CALL_TIMEOUT_MS, requireEqualData, type Survey, survey, type UpgradeAccess } from './survey.js';
+import { CALL_TIMEOUT_MS, NotServing, requireEqualData, type Survey, survey, type UpgradeAccess } from './survey.js';
 
 export interface UpgradeOptions {
   readonly endpoints?: string;
@@ -66,6 +66,8 @@ interface Roll extends UpgradeAccess {
 
 const RECORD_KEY = 'reknit/upgrade';
 export const TIMEOUT_MS = 120_000;
+/** Before an upgrade has begun, no member is expected back from a restart. This outlasts an election and one lost call. */
+const SERVES_WITHIN_MS = 8000;
 const PAUSE_MS = { first: 100, max: 1000 };
 
 /** Whether a cluster is known here and one of its members answers. */
@@ -100,7 +102,7 @@ async function roll(context: Roll): Promise<Rolled> {
   const { options } = context;
   const own = { knows: newestLevel(), release: options.release };
   const direction = options.back === true ? 'back' : 'forward';
-  let now = await verified(context, 'no host may be stopped now');
+  let now = await verifiedAtStart(context, own);
   refuseNewer(now, own);
   let record = await readRecord(context, own);
   if (direction === 'back') await refuseFinished(context, now, own, record);
@@ -142,28 +144,52 @@ async function warnOfFencing(onStep: OnStep, { hosts }: Survey, goal: Goal): Pro
     onStep('note', 'Before the new version starts on a host with a database, run its  reknit upgrade --check  there.');
 }
 
+/** Returns how long a step is repeated after this failure, unless the operator has given a time. */
+type Patience = (cause: unknown) => number;
+
 /** Repeats `attempt` until it succeeds or the time of a step is over. */
-async function patiently<T>({ options }: Roll, failure: string, attempt: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + (options.timeout ?? TIMEOUT_MS);
+async function patiently<T>(
+  { options }: Roll,
+  failure: string,
+  attempt: () => Promise<T>,
+  patienceMs: Patience = () => TIMEOUT_MS,
+): Promise<T> {
+  const beganAt = performance.now();
   for (let pauseMs = PAUSE_MS.first; ; pauseMs = nextBackOffMs(PAUSE_MS, pauseMs)) {
     try {
       return await attempt();
     } catch (cause) {
       const cure = 'fix that (see  reknit status ), and run this command again';
-      if (performance.now() >= deadline) throw new OperationError(`${failure}: ${reasonOf(cause)}`, cure, 'failed', { cause });
+      if (performance.now() - beganAt >= (options.timeout ?? patienceMs(cause)))
+        throw new OperationError(`${failure}: ${reasonOf(cause)}`, cure, 'failed', { cause });
       options.onStep('waiting', reasonOf(cause));
       await sleep(pauseMs);
     }
   }
 }
 
-const verified = (context: Roll, failure: string, check: (now: Survey) => void = () => undefined): Promise<Survey> =>
-  patiently(context, failure, async () => {
-    const now = await survey(context);
-    check(now);
-    await requireEqualData(context, now);
-    return now;
-  });
+async function verify(context: Roll, check?: (now: Survey) => void): Promise<Survey> {
+  const now = await survey(context);
+  check?.(now);
+  await requireEqualData(context, now);
+  return now;
+}
+
+/** During an upgrade the operator restarts a host and runs this command again, so its members get the whole time of a step. */
+function verifiedAtStart(context: Roll, own: ProgramVersion): Promise<Survey> {
+  let hasBegun = false;
+  const attempt = async (): Promise<Survey> => {
+    // If the record cannot be read, the survey says why.
+    const begun = readRecord(context, own).catch(() => undefined);
+    try {
+      return await verify(context);
+    } finally {
+      if ((await begun) !== undefined) hasBegun = true;
+    }
+  };
+  const patienceMs: Patience = (cause) => (cause instanceof NotServing && !hasBegun ? SERVES_WITHIN_MS : TIMEOUT_MS);
+  return patiently(context, 'no host may be stopped now', attempt, patienceMs);
+}
 
 const versionsIn = (hosts: readonly Host[]): readonly ProgramVersion[] =>
   hosts.flatMap(({ members }) => members.map(({ version }) => version)).toSorted(compareVersions);
@@ -256,12 +282,15 @@ async function handOver(context: Roll, { name }: Host, goal: Goal): Promise<void
 async function change(context: Roll, host: Host, goal: Goal, changeHost: (host: Host) => Promise<void>): Promise<Survey> {
   context.onMemberStep('begun', `changing ${host.name}`);
   await changeHost(host);
-  const now = await verified(context, `${host.name} is not verified, so no further host is changed`, ({ hosts }) => {
+  const check = ({ hosts }: Survey): void => {
     const after = hosts.find(({ name }) => name === host.name);
     if (after === undefined || (after.agentLevels.length === 0 && host.agentLevels.length > 0))
       throw new Error('its agent is not back');
     if (!isChanged(after, goal)) throw new Error(`it does not run the ${goal.direction === 'back' ? 'older' : 'new'} version`);
-  });
+  };
+  const now = await patiently(context, `${host.name} is not verified, so no further host is changed`, () =>
+    verify(context, check),
+  );
   context.onMemberStep('done', `${host.name} is changed: every member is healthy, and all have the same data`);
   return now;
 }

@@ -40,6 +40,9 @@ type Listed = Awaited<ReturnType<Client['cluster']['memberList']>>['members'][nu
 
 export const CALL_TIMEOUT_MS = 5000;
 
+/** A member, or the store as a whole, gives no answer. */
+export class NotServing extends Error {}
+
 /** Rejects, with the reason, unless every member serves linearizable reads and no change of members is under way. */
 export async function survey(access: UpgradeAccess): Promise<Survey> {
   const options = { timeoutMs: CALL_TIMEOUT_MS };
@@ -48,12 +51,14 @@ export async function survey(access: UpgradeAccess): Promise<Survey> {
     access.client.configuration.show(options),
     access.system.kv.range({ key: agentKey(''), prefix: true }, options),
     access.system.kv.range({ key: FLEET_KEY }, options),
-  ]);
+  ]).catch((cause: unknown) => {
+    throw new NotServing(reasonOf(cause), { cause });
+  });
   if (plan !== undefined) throw new Error(`a change is under way: ${plan.what}`);
   const seen = await Promise.all(
     members.map((member) =>
       inspect(access, member).catch((cause: unknown) => {
-        throw new Error(`member ${member.name || member.ID.toString(16)} does not serve (${reasonOf(cause)})`, { cause });
+        throw new NotServing(`member ${member.name || member.ID.toString(16)} does not serve (${reasonOf(cause)})`, { cause });
       }),
     ),
   );
