@@ -29,6 +29,8 @@ export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Ter
   const interactive = stream.isTTY === true;
   let bottom = '';
   let lastPlain = Number.NEGATIVE_INFINITY;
+  // A pipe keeps every line, so it gets each text of one wait once.
+  const printed = new Set<string>();
   const width = (): number => widthOf(stream);
   return {
     paint: createPaint(interactive && process.env.NO_COLOR === undefined && process.env.TERM !== 'dumb'),
@@ -47,13 +49,15 @@ export function createTerminal(stream: NodeJS.WriteStream = process.stdout): Ter
         return;
       }
       const now = performance.now();
-      if (now - lastPlain < PLAIN_PROGRESS_EVERY_MS) return;
+      if (now - lastPlain < PLAIN_PROGRESS_EVERY_MS || printed.has(text)) return;
+      printed.add(text);
       lastPlain = now;
       stream.write(`${sanitize(text)}\n`);
     },
     endProgress: () => {
       if (bottom !== '') stream.write(ERASE_LINE);
       bottom = '';
+      printed.clear();
       lastPlain = Number.NEGATIVE_INFINITY;
     },
   };
