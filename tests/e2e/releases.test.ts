@@ -24,6 +24,7 @@ test('every view names the release and who deployed it, and a terminal is asked 
   site.declare({ web: site.web('v1', { cwd: 'current', instances: 1 }) });
   await site.begin();
   link('r42');
+  expect((await site.command('status')).output).toMatch(/r42, which the next apply deploys; an instance that restarts/);
   expect(await atTerminal(APPLY, 'n')).toMatchObject({ code: 0, output: expect.stringContaining('web: r42 replaces r41') });
 
   process.kill((await running()).pid, 'SIGKILL');
@@ -32,7 +33,9 @@ test('every view names the release and who deployed it, and a terminal is asked 
   await expect.poll(crash, COMMAND_PACE).toMatchObject({ phase: { kind: 'resolved' }, release: { name: 'r42', by: 'deployer' } });
   expect(await site.change('rollback')).toMatchObject({ code: 0, releases: [{ name: 'r41', from: { name: 'r42' } }] });
   expect((await site.command('incident', (await crash()).id)).output).toMatch(/Release +r42, deployed by deployer/);
-  expect((await site.command('status')).output).toMatch(/release +web: r41, deployed by .*now leads to the withdrawn \S+r42/);
+  expect((await site.command('status')).output).toMatch(
+    /release +web: r41, deployed by .*now leads to the withdrawn \S+r42, which the next apply deploys$/m,
+  );
   expect((await site.command('history')).output).toMatch(/deployer +applied +r42 \(withdrawn\)/);
   for (const name of ['status', 'history'] as const) requireShape(name, JSON.parse((await site.command(name, '--json')).output));
 

@@ -15,8 +15,8 @@ export const describeRelease = ({ name, by, at, revision }: DeployedRelease): st
 export const releaseLines = (releases: AgentStatus['releases']): readonly string[] =>
   linesOf(
     releases ?? [],
-    ({ leadsTo, leadsToWithdrawn, link, insteadOf, ...release }) =>
-      `${describeRelease(release)}${insteadOf === undefined ? '' : `; it runs instead of ${insteadOf}, which has failed`}${leadsTo === undefined ? '' : `; ${link} now leads to ${leadsToWithdrawn ? 'the withdrawn ' : ''}${leadsTo}, which the next apply deploys`}`,
+    ({ leadsTo, leadsToWithdrawn, restartFollowsLink, link, insteadOf, ...release }) =>
+      `${describeRelease(release)}${insteadOf === undefined ? '' : `; it runs instead of ${insteadOf}, which has failed`}${leadsTo === undefined ? '' : `; ${link} now leads to ${leadsToWithdrawn ? 'the withdrawn ' : ''}${leadsTo}, which the next apply deploys`}${restartFollowsLink ? '; an instance that restarts meanwhile runs it already' : ''}`,
   );
 
 export const plannedReleaseLines = (releases: readonly PlannedRelease[]): readonly string[] =>

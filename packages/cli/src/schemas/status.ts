@@ -108,6 +108,7 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
       leadsTo: v.optional(text('the target of the link, if that has changed')),
       insteadOf: v.optional(text('the declared release, if the agent has gone back from it')),
       leadsToWithdrawn: v.optional(flag()),
+      restartFollowsLink: v.optional(flag()),
     }),
   ),
   pauses: COMMANDS.status.result.entries.pauses,

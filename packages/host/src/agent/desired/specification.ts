@@ -31,6 +31,8 @@ export interface RolloutReport extends Progress {
 export type CurrentRelease = NamedRelease & {
   readonly leadsTo?: string | undefined;
   readonly leadsToWithdrawn?: true;
+  /** The link is the working directory, so an instance that restarts runs `leadsTo` without a deploy. */
+  readonly restartFollowsLink?: true;
   readonly insteadOf?: string;
 };
 
@@ -90,7 +92,13 @@ export class Specification implements RolloutJournal {
       const target = link && attempt(() => realpathSync(link));
       if (target === path) return release;
       const isWithdrawn = this.#releases.some((each) => each.path === target && each.withdrawn !== undefined);
-      return { ...release, leadsTo: target, ...(isWithdrawn && { leadsToWithdrawn: true }) };
+      const isFollowed = inForce.some(({ name, cwd }) => name === component && cwd === link);
+      return {
+        ...release,
+        leadsTo: target,
+        ...(isWithdrawn && { leadsToWithdrawn: true }),
+        ...(isFollowed && { restartFollowsLink: true }),
+      };
     });
   }
 
