@@ -10,6 +10,9 @@ const warned = new Set<string>();
 export function warnOfUnknown(call: string, options: object | undefined, known: readonly string[]): void {
   // A number in their place is usually meant as a TTL.
   if (typeof options === 'number') warnOfUnknown(call, { 'a number given as its options': true }, known);
+  // The text is left out of the message, because it may be a secret value.
+  if (typeof options === 'string' && options !== '')
+    throw new TypeError(`${call} got a string in place of an object with any of ${known.join(', ')}`);
   for (const name in options) {
     if (known.includes(name) || Reflect.get(options, name) === undefined) continue;
     if (warned.has(name) || warned.size >= WARNINGS_MAX) continue;

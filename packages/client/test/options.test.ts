@@ -169,3 +169,10 @@ test('the end of a prefix leaves a Buffer as it was', () => {
   const prefix = Buffer.from('a/');
   expect([Buffer.from(prefixEnd(prefix)).toString(), prefix.toString()]).toEqual(['a0', 'a/']);
 });
+
+test('a string in place of an object is refused with the fields that the object takes', async () => {
+  const { client } = scripted();
+  expect(() => client.watch('config/' as never)).toThrow(/^watch got a string in place of an object with any of key, /);
+  await expect(client.put('k', 'v', '5s' as never)).rejects.toThrow(/^put got a string in place of an object with any of ttl, /);
+  client.close();
+});
