@@ -11,6 +11,8 @@ beforeEach(() => {
   directory = scratchDirectory();
   mkdirSync(join(directory, 'bin'));
   writeFileSync(join(directory, 'bin', 'serve'), '#!/bin/sh\n', { mode: 0o755 });
+  writeFileSync(join(directory, 'app.js'), '', { mode: 0o644 });
+  writeFileSync(join(directory, 'start.sh'), '#!/bin/sh\n', { mode: 0o755 });
   writeFileSync(join(directory, 'bin', 'notes'), '', { mode: 0o644 });
 });
 
@@ -26,6 +28,9 @@ test.each([
   ['server', /cannot run app: there is no program "server" in PATH; check its spelling/],
   ['./serve', /cannot run app: there is no program .*\/serve; check its spelling/],
   ['node server.js', /no program "node server.js" in PATH; write the program and its arguments as separate words/],
+  ['app.js', /no program "app.js" in PATH; put the interpreter before that file/],
+  ['start.sh', /no program "start.sh" in PATH; write {2}\.\/start.sh /],
+  ['PORT=3000', /no program "PORT=3000" in PATH; only a shell sets a variable/],
   ['notes', /bin\/notes is not executable; run {2}chmod \+x/],
   ['./bin', /there is no program .*\/bin; /],
 ])('%s is refused before anything is started', (command, says) => {

@@ -59,15 +59,27 @@ export function findMissingProgram({ command, cwd, env, ids }: Program): Missing
   if (problems.length > 0) return problems.includes(undefined) ? undefined : problems[0];
   return {
     cause: isPath ? `there is no program ${resolve(cwd, command)}` : `there is no program "${command}" in PATH`,
-    cure: /\s/.test(command) ? 'write the program and its arguments as separate words' : 'check its spelling, or give its path',
+    cure: cureOfMissing(command, cwd),
     systemError: `exec: "${isPath ? resolve(cwd, command) : command}": executable file not found`,
   };
 }
 
+function cureOfMissing(command: string, cwd: string): string {
+  if (/^[A-Za-z_]\w*=/.test(command)) return 'only a shell sets a variable in this way, so put  env  before it';
+  if (/\s/.test(command)) return 'write the program and its arguments as separate words';
+  const file = resolve(cwd, command);
+  if (statOf(file)?.isFile() !== true) return 'check its spelling, or give its path';
+  return isExecutable(file)
+    ? `write  ./${command}  for the file in its working directory`
+    : 'put the interpreter before that file, such as node or python3';
+}
+
+const isExecutable = (file: string): boolean => attempt(() => accessSync(file, constants.X_OK) ?? true) === true;
+
 function whyNotRunnable(name: string, cwd: string, ids: SpawnOptions['ids']): MissingProgram | undefined {
   const file = resolve(cwd, name);
   const systemError = `EACCES: permission denied, cannot execute '${file}'`;
-  if (attempt(() => accessSync(file, constants.X_OK) ?? true) !== true)
+  if (!isExecutable(file))
     return {
       cause: `${file} is not executable`,
       cure: `run  chmod +x ${file}  or put its interpreter in the command`,
