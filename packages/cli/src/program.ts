@@ -134,7 +134,8 @@ function oneLine(text: string, words: string, hint: string | undefined): string 
   const line = text
     .trim()
     .replace(/^error: /, '')
-    .replaceAll('\n', ' ');
+    .replaceAll('\n', ' ')
+    .replace(/\.$/, '');
   if (hint !== undefined) return `reknit: ${line.replace(/ \(Did you mean .*/, '')}; ${hint}\n`;
   return `reknit: ${line}${line.endsWith('?') || line.endsWith('?)') ? '' : `; see  ${words} --help`}\n`;
 }

@@ -12,6 +12,9 @@ export function spellingHint(command: Command, error: string): string | undefine
   const [, option = ''] = /unknown option '(-[^'=]+)/.exec(error) ?? [];
   if (option === '--fleet' && command.options.some(({ long }) => long === '--data') && !['init', 'up'].includes(command.name()))
     return 'type it without that flag on a host of the fleet';
+  const file = /too many arguments/.test(error) ? command.args.find((word) => /\.ya?ml$/.test(word)) : undefined;
+  if (file !== undefined && command.options.some(({ short, long }) => short === '-f' && long === '--file'))
+    return `name the file with  -f ${shellWord(file)}`;
   if (command.name() === 'logs') return LOGS_OPTIONS[option];
   if (command.name() !== 'scale') return undefined;
   const [first = ''] = command.args;

@@ -1,6 +1,9 @@
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { capture } from '../../../tests/support/output.js';
+import { scratchDirectory } from '../../../tests/support/scratch.js';
 import { runProgram } from '../src/program.js';
 
 let output: string;
@@ -94,12 +97,23 @@ test.each([
 test.each([
   ['scale web=3', 'write  reknit scale web 3'],
   ['scale web --replicas=3', 'as in  reknit scale web 3'],
+  ['up reknit.yaml', 'but got 1; name the file with  -f reknit.yaml'],
+  ['apply prod.yml', 'name the file with  -f prod.yml'],
   ['logs --tail 20 web', 'use  -n N'],
   ['logs --tail=20', 'use  -n N'],
   ['logs -u web', 'as in  reknit logs web'],
 ])('the spelling of other tools in  %s  gets a hint', async (words, hint) => {
   expect(await runProgram(words.split(' '))).toBe(2);
   expect(errors).toContain(hint);
+});
+
+test('a snapshot that is given as the folder of a backup gets the command for it', async () => {
+  const snapshot = join(scratchDirectory(), 'snapshot.db');
+  writeFileSync(snapshot, '');
+  await expect(runProgram(['restore', '--from', snapshot])).rejects.toMatchObject({
+    message: expect.stringContaining(`run  reknit restore ${snapshot}`),
+    exitCode: 2,
+  });
 });
 
 test('the version is printed', async () => {

@@ -1,5 +1,5 @@
 // Restores from a backup: makes a plain snapshot of the moment asked for, and restores that file.
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -53,6 +53,11 @@ export async function restoreFromBackup(
     throw invalidError(
       'nothing to restore was specified',
       'name a database with --component, a snapshot file, a backup with --from, or a reknit.yaml that has backup: with -f',
+    );
+  if (options.from !== undefined && attempt(() => statSync(place.to).isFile()))
+    throw invalidError(
+      `${options.from} is a file, and --from takes the folder of a backup`,
+      `for a snapshot, run  reknit restore ${shellWord(options.from)}`,
     );
   const isShared = await spansMachines(options);
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
