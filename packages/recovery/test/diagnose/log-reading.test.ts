@@ -86,6 +86,13 @@ describe('error blocks', () => {
     expect(blocks).toMatchObject([{ headline: 'npm error Missing script' }]);
   });
 
+  test.each(["'/srv/a.db'", '"/srv/a.db"', '‘/srv/a.db’', "`/srv/a.db'"])(
+    'the quotes of %s are no part of the path',
+    (quoted) => {
+      expect(pathsIn({ lines: [`cannot open ${quoted}: No such file or directory`] })).toEqual(['/srv/a.db']);
+    },
+  );
+
   test('a date is no path', () => {
     expect(pathsIn({ lines: ['2025/01/02 cannot use /srv/a.db.'] })).toEqual(['/srv/a.db']);
   });

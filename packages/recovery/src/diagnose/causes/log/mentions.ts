@@ -8,7 +8,7 @@ const PATH = /^[\w.@~+/-]{2,300}$/;
 const FILE_NAME = /^[\w-]*(?:\.[\w-]+)?\.[a-z][a-z0-9]{1,9}$/;
 /** These are the forms of Node.js, Python, Go, Java and C, in which even a bare word is a path. */
 const OPERAND =
-  /(?:, [a-z]{4,9}|\[Errno \d+\] [\w -]{1,40}:|path:|\(\)|file|directory|chdir to) ['"]([^'"]{1,300})['"]|\b(?:open|stat|mkdir|write|read|create) ([^\s:]{1,300}): |(?:File\w{0,13}|AccessDenied)Exception: ([^\s:]{1,300})/g;
+  /(?:, [a-z]{4,9}|\[Errno \d+\] [\w -]{1,40}:|path:|\(\)|file|directory|chdir to) ['"]([^'"]{1,300})['"]|\b(?:open|stat|mkdir|write|read|create) ['"`‘]?([^\s:'"`‘’]{1,300})['"`’]?: |(?:File\w{0,13}|AccessDenied)Exception: ([^\s:]{1,300})/g;
 
 export function pathsIn({ lines }: Lines): readonly string[] {
   const operands = lines.flatMap((line) => [...line.matchAll(OPERAND)].map((found) => found[1] ?? found[2] ?? found[3]!));
