@@ -4,6 +4,7 @@ import {
   type CauseFacts,
   ErrorHistory,
   errorBlocksIn,
+  finalErrorsIn,
   findRootCause,
   type LoggedError,
   noticesOf,
@@ -337,4 +338,45 @@ test.each([
   const timeline = { now: NOW, changes: [{ kind: 'edit', what: [what], from, until: from }] };
   const cause = causeOf({ errors: logged('error: the ledger is unbalanced'), changes: [{ what, at }], timeline });
   expect(cause?.code === 'cause.new-error.after-change').toBe(isBlamed);
+});
+
+/** A start that has failed with this output, after these files were edited, the latest first. */
+const failedStart = (output: readonly string[], edited: readonly string[]) =>
+  causeOf({
+    ...{ state: 'exited', exit: { code: 1 }, failedAtStart: true, probe: undefined },
+    errors: finalErrorsIn(output).map((block) => ({
+      ...block,
+      source: 'log',
+      count: 1,
+      countBefore: 0,
+      firstAt: NOW,
+      lastAt: NOW,
+    })),
+    paths: edited.map((path) => ({ named: path, path, exists: true, isOwn: true, mount: '/' })),
+    changes: edited.map((what) => ({ what, at: NOW - 5000 })),
+  });
+
+test.each([
+  [
+    '[7] LOG:  unrecognized configuration parameter "shared_bufers" in file "/etc/postgresql.conf" line 8',
+    '[7] FATAL:  configuration file "/etc/postgresql.conf" contains errors',
+    '/etc/postgresql.conf',
+  ],
+  [
+    '[7] LOG:  invalid value for parameter "shared_buffers": "1GBB"',
+    '[7] FATAL:  configuration file "/etc/postgresql.conf" contains errors',
+    '/etc/postgresql.conf',
+  ],
+  ['[7] LOG:  invalid connection type "hots"', '[7] FATAL:  could not load pg_hba.conf', '/etc/pg_hba.conf'],
+  ["0 [ERROR] mariadbd: unknown variable 'max_conections=5'", '0 [ERROR] Aborting', '/etc/my.cnf'],
+])('a mistyped setting of a database is an invalid configuration, and is quoted: %s', (detail, fatal, file) => {
+  const wrapper = ['pg_ctl: could not start server', 'Examine the log output.', 'Error: the start has failed'];
+  const cause = failedStart([detail, fatal, ...wrapper], [file]);
+  expect(cause?.summary).toBe(`it has an invalid configuration in ${file}`);
+  expect(cause?.evidence.map(({ text }) => text)).toContain(detail);
+});
+
+test('an error that gives only the name of a file is not blamed on another file that was edited later', () => {
+  const cause = failedStart(['FATAL:  could not load pg_hba.conf'], ['/etc/postgresql.conf', '/etc/pg_hba.conf']);
+  expect(cause?.summary).toBe('it has an invalid configuration in /etc/pg_hba.conf');
 });

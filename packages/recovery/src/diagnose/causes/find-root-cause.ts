@@ -5,7 +5,7 @@ import { cleaned, codeAndValues, say, TEXTS } from '@reknit/base/codes';
 import { describeExit } from '../../model/facts.js';
 import type { CauseEvidence, ReportedCause, RootCause } from '../../model/root-cause.js';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
-import { badConfiguration, isBug, missingVariable, newError, wrongRuntime } from './catalogue/deployment.js';
+import { badConfiguration, configFilesIn, isBug, missingVariable, newError, wrongRuntime } from './catalogue/deployment.js';
 import { busyLoop, deadlock, wasKilled } from './catalogue/execution.js';
 import { busiestClientIn, overloaded } from './catalogue/host.js';
 import { credentialsRejected, dependencyDown, dependencySlow } from './catalogue/network.js';
@@ -200,11 +200,7 @@ function describe({ entry, finding, error }: Candidate, facts: CauseFacts): Root
   const isRefusal = facts.caller !== undefined && callsNobody && (isRejected || (finding.support === 'said' && isAboutClient));
   const summary = isRefusal ? say('cause.refuses-callers', { cause: entry.name }) : finding.summary;
   const changes = [newError, badConfiguration, missingVariable, wrongRuntime].includes(entry) ? facts.changes.slice(0, 2) : [];
-  // A banner such as "FATAL CONFIG FILE ERROR" leaves the detail to the last line.
-  const last =
-    entry === badConfiguration && facts.state === 'exited'
-      ? facts.errors.filter((each) => each !== error && each.severity !== 'trace').slice(0, 2)
-      : [];
+  const last = entry === badConfiguration && facts.state === 'exited' ? detailsOf(error, facts) : [];
   const evidence: readonly (CauseEvidence | undefined)[] = [
     error &&
       quote(error, line === undefined || error.source === 'system' || /^code: /.test(line) ? error.headline : line, facts.at),
@@ -228,6 +224,21 @@ function describe({ entry, finding, error }: Candidate, facts: CauseFacts): Root
     restartCures: location === 'process',
     evidence: evidence.filter((each) => each !== undefined),
   };
+}
+
+/**
+ * A banner such as "FATAL CONFIG FILE ERROR" leaves the detail to a line nearby. One about another file is left out: nginx ends with
+ * the name of its main file wherever the mistake is, and an edit of a quoted file would get the blame.
+ */
+function detailsOf(error: LoggedError | undefined, { errors }: CauseFacts): readonly LoggedError[] {
+  const files = error === undefined ? [] : configFilesIn(error);
+  const distanceOf = ({ linesAfter }: LoggedError): number => Math.abs(linesAfter - (error?.linesAfter ?? 0));
+  const others = errors
+    .filter((each) => each !== error && each.severity !== 'trace')
+    .sort((a, b) => distanceOf(a) - distanceOf(b));
+  const ofSameFile = others.filter((each) => configFilesIn(each).some((name) => files.includes(name)));
+  const ofNoOther = others.filter((each) => files.length === 0 || configFilesIn(each).length === 0);
+  return [...ofSameFile, ...ofNoOther].slice(0, 2);
 }
 
 function contextOf({ entry, finding }: Candidate, facts: CauseFacts): readonly (CauseEvidence | undefined)[] {

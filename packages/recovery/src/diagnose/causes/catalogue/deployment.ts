@@ -306,12 +306,21 @@ const SETTING = anyOf(
   /(?:invalid|bad|malformed|unknown|unrecognized|unsupported|illegal|duplicate) (?:\w+ )?(?:config|setting|directive|option|keyword|flag|parameter|arguments)/,
   /(?:error|fail\w{0,3}|cannot|can't|unable|could not)\b.{0,40}\b(?:config|configuration|settings)\b|config(?:uration|parser)?[ .]?(?:file )?\w{0,24}(?:error|exception|invalid)/,
   /\.(?:conf|cfg|cnf|ini|toml|ya?ml|properties)\b["']?(?::|,? line:? )\d|flag provided but not defined|ImproperlyConfigured|cannot assign requested address|EADDRNOTAVAIL/,
+  /configuration file \S{1,300} contains errors|could not load \S{1,300}\.conf\b|unknown variable '[\w-]{1,80}=/,
 );
 export const PARSING: RegExp = anyOf(
   /JSON(?:Decode|Parse|Syntax)|(?:in|of|valid|after) JSON|\byaml[.:]|YAML(?:Exception|Parse)|\btoml(?:lib|Decode|:)|SAXParse|invalid character '|cannot unmarshal/,
   /NumberFormatException|invalid literal for|strconv\.\w+: parsing|invalid (?:URL|port|value|duration)|ERR_SOCKET_BAD_PORT|validation ?error|\bpars(?:e|ing) ?error|^usage: /,
 );
 const CONFIG_FILE = /\.(?:conf|cfg|cnf|ini|toml|ya?ml|json|properties|xml|env)$/;
+
+const fileNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+
+/** Returns the names of the configuration files that an error mentions, without their folders. */
+export const configFilesIn = (error: LoggedError): readonly string[] =>
+  pathsIn(error)
+    .filter((path) => CONFIG_FILE.test(path))
+    .map(fileNameOf);
 
 export const badConfiguration: CauseEntry = {
   name: 'bad-configuration',
@@ -327,7 +336,11 @@ export const badConfiguration: CauseEntry = {
   },
   fromError(error, facts) {
     const named = pathsOf(error, facts).find(({ path, exists }) => exists && CONFIG_FILE.test(path))?.path;
-    const changed = facts.changes.find(({ what }) => (named === undefined ? CONFIG_FILE.test(what) : what === named))?.what;
+    // An error may give only the name of its file, and then no other file is meant.
+    const names = configFilesIn(error);
+    const mayBeMeant = (path: string): boolean =>
+      CONFIG_FILE.test(path) && (names.length === 0 || names.includes(fileNameOf(path)));
+    const changed = facts.changes.find(({ what }) => (named === undefined ? mayBeMeant(what) : what === named))?.what;
     const file = named ?? changed;
     // A running program also parses what its clients send.
     const isAtStart = facts.failedAtStart && facts.probe?.outcome !== 'bad' && error.count < 3;

@@ -28,7 +28,7 @@ const DETAILS_MAX = 3;
 const ERROR_WORDS =
   /error\b|exception\b|\b(?:err|fatal|panic|panicked|crit|critical|emerg|alert|severe|traceback|fail|failed|failure|cannot|can't|could not|couldn't|unable to|denied|refused|aborted|aborting)\b/i;
 const REMARK_WORDS =
-  /\b(?:no (?:such|space|route|server|live)|not (?:found|set|known|permitted|defined|allowed)|too (?:many|large)|time(?:d )?out|out of|already|read-?only|invalid|unknown|unexpected|missing|required|must be|expired|exceeded|exhausted|reached|not enough|unreachable|unavailable|unbound|deadlock|locked|corrupt|malformed|bad |wrong|unauthori|forbidden|segmentation|is down|reset by|stale|file exists|sigkill|signal:? 9)/i;
+  /\b(?:no (?:such|space|route|server|live)|not (?:found|set|known|permitted|defined|allowed)|too (?:many|large)|time(?:d )?out|out of|already|read-?only|invalid|unknown|unrecognized|unexpected|missing|required|must be|expired|exceeded|exhausted|reached|not enough|unreachable|unavailable|unbound|deadlock|locked|corrupt|malformed|bad |wrong|unauthori|forbidden|segmentation|is down|reset by|stale|file exists|sigkill|signal:? 9)/i;
 const ERROR_CODE = /\b(?:E(?:NO|CONN|ADDR|ACCES|PERM|[MN]FILE|ROFS|DQUOT|TIMED|AI_|HOST|NET|IO\b)|NOAUTH|MISCONF|OOM\b|CERT_)/;
 const LEVEL = /\b(?:(trace|debug|info|notice|warn|warning)|error|fatal|crit|critical|emerg|alert|severe)\b|[a-z](warning):/i;
 /** Other spellings of a mild level: a single letter, and those of PostgreSQL and MySQL. */
