@@ -62,3 +62,16 @@ it('leaves a unit running when its host stops, and warns of no outage', async ()
   expect(stopped).not.toMatch(/would not serve|no other host/);
   expect(await machine.run('systemctl is-active nginx')).toBe('active');
 });
+
+it.runIf(OLD)('takes no unit on a single machine while an older up would replace a dead agent', async () => {
+  const idle = { command: 'sleep 9999' };
+  await machine.write('/root/one/base.yaml', JSON.stringify({ components: { idle } }));
+  await machine.write('/root/one/owned.yaml', JSON.stringify({ components: { idle, web: { unit: 'nginx' } } }));
+  const pid = await machine.run(`${OLD} up -f one/base.yaml --data one/data >one/out 2>&1 & echo $!`);
+  await vi.waitFor(() => machine.run('grep -q supervising one/out'), SOON);
+  await machine.run('REKNIT_DATA=one/data reknit upgrade');
+  const apply = 'reknit apply -f one/owned.yaml --data one/data';
+  expect(await said(apply)).toMatch(new RegExp(`nothing was changed.*web is a unit or a container.*kill -9 ${pid} `, 's'));
+  await machine.run(`kill -9 ${pid}; reknit up -d -f one/base.yaml --data one/data`);
+  expect(await said(apply)).toMatch(/web-1 +is watched/);
+});

@@ -47,6 +47,7 @@ import { openReplication } from './replication.js';
 import { ownRemoval } from './roster/roster-keeper.js';
 import { stopHost } from './stop-host.js';
 import { markStopping, pendingStop } from './stop-mark.js';
+import { readOlderCommand } from './succession.js';
 import { upstreamsOptionsOf } from './upstreams.js';
 
 export interface RunningAgent {
@@ -127,7 +128,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         await dashboard?.giveWayTo([...present.components, ...next.components]);
         const level = async () => await store.level?.({ timeoutMs: 1000 }).catch(() => undefined);
         const machine = { driver: processDriver(), processes: platform.processes, subjects: engine.status().subjects };
-        const obstacle = await findObstacle(next, preview, { present, level, ...machine });
+        const olderCommand = () => readOlderCommand(config.dataDir, runtime.processes);
+        const obstacle = await findObstacle(next, preview, { present, level, olderCommand, ...machine });
         return obstacle ?? (await ownPasswords.findObstacle(next.components, preview));
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),

@@ -19,6 +19,7 @@ import { isStopping } from './stop-mark.js';
 import { SUCCESSOR } from './watchdog.js';
 
 const VERSION = v.object({ process: PROCESS_IDENTITY, release: v.string(), knows: v.number(), digest: v.string() });
+const OLDER_COMMAND = v.object({ process: PROCESS_IDENTITY, knows: v.number() });
 export type AgentVersion = Omit<v.InferOutput<typeof VERSION>, 'process'>;
 
 /** The third word of a successor that comes for an upgrade. Older versions read only the first two. */
@@ -45,6 +46,20 @@ export function noteVersion(dataDir: string, process: ProcessIdentity, version: 
 export function readVersion(dataDir: string, { pid, startTime }: ProcessIdentity): AgentVersion | undefined {
   const noted = readJson(VERSION, () => readFileSync(pathOf(dataDir, 'version.json'), 'utf8'));
   return noted?.process.pid === pid && noted.process.startTime === startTime ? noted : undefined;
+}
+
+/** A `reknit up` in the foreground that has outlasted an upgrade. It replaces a dead agent by one that `knows` only this level. */
+export type OlderCommand = v.InferOutput<typeof OLDER_COMMAND>;
+
+/** A failure is ignored, because the upgrade also warns of that command. */
+export function noteOlderCommand(dataDir: string, command: OlderCommand): void {
+  attempt(() => replaceSmallFile(pathOf(dataDir, 'older-command.json'), JSON.stringify(command), ' '));
+}
+
+/** Returns undefined once it has exited. */
+export function readOlderCommand(dataDir: string, processes: Runtime['processes']): OlderCommand | undefined {
+  const noted = readJson(OLDER_COMMAND, () => readFileSync(pathOf(dataDir, 'older-command.json'), 'utf8'));
+  return noted !== undefined && processes.state(noted.process) !== 'gone' ? noted : undefined;
 }
 
 /** Asks an agent to replace this one. */

@@ -22,6 +22,7 @@ import {
   isCurrent,
   isOfThisPath,
   mainOf,
+  noteCommandOf,
   ownerOf,
   replaceRunningAgent,
   requireQuiet,
@@ -76,13 +77,15 @@ async function renewAgent(dataDir: string, { release, onStep, timeout = TIMEOUT_
   const old = inspect(dataDir);
   if (isCurrent(dataDir, old, release)) return;
   const owner = ownerOf(dataDir, old);
+  const isLeftBehind = owner === 'command' && !isOfThisPath(old);
+  if (isLeftBehind) noteCommandOf(dataDir, old);
   onStep('begun', `replacing the agent (pid ${old.process.pid}); its programs keep running`);
   await replaceRunningAgent(dataDir, old, timeout);
   const agent = inspect(dataDir);
   if (!isCurrent(dataDir, agent, release))
     throw new OperationError(`the agent was started from ${mainOf(agent)} again`, 'see  reknit logs agent');
   onStep('done', `the agent (pid ${agent.process.pid}) runs ${release}`);
-  if (owner === 'command' && !isOfThisPath(old))
+  if (isLeftBehind)
     onStep(
       'note',
       `warning: the running  reknit up  would replace a dead agent from ${mainOf(old)}; start the new one next time`,

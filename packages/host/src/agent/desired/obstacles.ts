@@ -19,6 +19,7 @@ import {
 } from '@reknit/drivers';
 import { isShortLease, type SubjectStatus } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
+import type { OlderCommand } from '../succession.js';
 import { whyPartedFromData } from './database-places.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
 
@@ -30,6 +31,7 @@ interface Machine {
   readonly subjects: readonly SubjectStatus[];
   /** Resolves with undefined if the store does not answer. */
   readonly level: () => Promise<number | undefined>;
+  readonly olderCommand?: () => OlderCommand | undefined;
 }
 
 export async function findObstacle(next: Declaration, preview: ApplyAnswer, machine: Machine): Promise<string | undefined> {
@@ -82,12 +84,19 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
 }
 
 /** A deploy neither stops nor starts what an owner runs, so it cannot hand a service over. */
-async function whyNotWatched({ components }: Declaration, { present, level }: Machine): Promise<string | undefined> {
+async function whyNotWatched(
+  { components }: Declaration,
+  { present, level, olderCommand }: Machine,
+): Promise<string | undefined> {
   const before = ({ name }: ProcessComponent) => present.components.find((each) => each.name === name)?.policy;
   const moved = components.find((each) => before(each) !== undefined && before(each)?.isOwned !== each.policy.isOwned);
   if (moved !== undefined)
     return `${moved.name} cannot change between  command:  and an owner in one step; apply the file without it first, or rename it`;
-  const added = components.find((each) => each.policy.isOwned && each.policy.hosts !== undefined && before(each) === undefined);
+  const owned = components.filter((each) => each.policy.isOwned && before(each) === undefined);
+  const older = owned.length === 0 ? undefined : olderCommand?.();
+  if (older !== undefined && !speaks(older.knows, 'owned-services'))
+    return `${owned[0]!.name} is a unit or a container, and the running  reknit up  would replace a dead agent by an older one, which cannot watch it; end that command with  kill -9 ${older.process.pid} , which leaves the programs running, and start the new  reknit up`;
+  const added = owned.find((each) => each.policy.hosts !== undefined);
   if (added === undefined || speaks((await level()) ?? newestLevel(), 'owned-services')) return undefined;
   return `${added.name} is a unit or a container, which an older agent cannot watch; upgrade every host, and run  reknit upgrade finish`;
 }
