@@ -99,7 +99,8 @@ export class OwnedService {
     const isOverdue = standing.state === 'pending' && this.#now - this.#changedAt > pendingMsMax(this.#declaration);
     const isProbed = this.#hasProbe || this.#declaration?.hasHealthCheck === true;
     const restartsInSteps = this.service.kind === 'container';
-    return { version: this.#version, invocation, isOverdue, isProbed, restartsInSteps, risks: this.#risks, ...standing };
+    const { main } = this;
+    return { version: this.#version, invocation, main, isOverdue, isProbed, restartsInSteps, risks: this.#risks, ...standing };
   }
 
   /** Its invocation, if that is the one that the engine watches and it has not ended. */

@@ -50,6 +50,8 @@ export class SystemdOwner implements Owner {
   readonly #units: Map<string, string> = new Map();
   /** The last state of each followed service. */
   readonly #states: Map<string, ServiceState> = new Map();
+  /** The main process of each followed service, if it could be seen when the state was read. */
+  readonly #seenPids: Map<string, number> = new Map();
   #following: Following | undefined;
 
   constructor(env: Environment) {
@@ -57,7 +59,7 @@ export class SystemdOwner implements Owner {
     this.#followers = new Followers({
       owner: this,
       onDemand: () => this.#meetDemand(),
-      onRead: (state) => void this.#states.set(state.name, state),
+      onRead: (state) => this.#noteState(state),
     });
   }
 
@@ -136,6 +138,12 @@ export class SystemdOwner implements Owner {
     this.#meetDemand();
   }
 
+  #noteState(state: ServiceState): void {
+    this.#states.set(state.name, state);
+    if (state.pid !== undefined && existsSync(`/proc/${state.pid}`)) this.#seenPids.set(state.name, state.pid);
+    else this.#seenPids.delete(state.name);
+  }
+
   #unitOf(name: string): string {
     return this.#units.get(name) ?? unitOf(name);
   }
@@ -194,6 +202,7 @@ export class SystemdOwner implements Owner {
       clearInterval(this.#following?.timer);
       this.#following = undefined;
       this.#states.clear();
+      this.#seenPids.clear();
     } else if (this.#following === undefined) {
       const journal = new JournalFollower(this.#env, (entries) => this.#receive(entries));
       const timer = setInterval(() => this.#glance(), GLANCE_MS).unref();
@@ -231,6 +240,9 @@ export class SystemdOwner implements Owner {
     // Not every step of a job is logged, and the journal may be behind or unreadable.
     for (const { name, phase, job } of this.#states.values())
       if (job !== undefined || phase === 'stopping') this.#followers.refresh([name]);
+    // A service may hand over to a new main process without a word, as nginx does when it upgrades itself.
+    for (const [name, pid] of this.#seenPids)
+      if (!existsSync(`/proc/${pid}`) && this.#seenPids.delete(name)) this.#followers.refresh([name]);
     const changedAt = attempt(() => statSync(INVOCATIONS).mtimeMs);
     if (
       following.isSweeping ||
@@ -257,7 +269,7 @@ export class SystemdOwner implements Owner {
       const [unit, state] = [this.#unitOf(name), this.#states.get(name)];
       if (state === undefined) return false;
       if (before !== undefined && before.get(unit) !== marks.get(unit)) return true;
-      // A service may hand over to a new main process without a word, as nginx does when it upgrades itself.
+      // A glance misses the handover of a main process that this user cannot see.
       if (state.pid !== undefined && !existsSync(`/proc/${state.pid}`)) return true;
       return (phases.get(unit) ?? state.phase) !== state.phase || (invocationOf(unit) ?? state.invocation) !== state.invocation;
     };

@@ -13,7 +13,7 @@ import type { Supervisor } from './supervisor.js';
 
 export function subjectStatus(host: HostContext, supervisor: Supervisor, view: SubjectView): SubjectStatus {
   const { subject, state, incident, handedOver } = supervisor;
-  const process = processOf(state);
+  const process = mainProcessOf(host, supervisor);
   const reasons = state.kind === 'elsewhere' ? host.places.whyNotMoved(subject) : supervisor.heldBy(view);
   const why = whyDown(host, supervisor, reasons);
   const reason = why && textOf(why);
@@ -46,6 +46,12 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,
   };
+}
+
+/** The engine knows an invocation by its first process, but another one may have taken over. */
+function mainProcessOf({ driver }: HostContext, { subject, state }: Supervisor): SubjectStatus['process'] {
+  const first = processOf(state);
+  return first && (driver.ownerReport(subject)?.main ?? first);
 }
 
 function ownerOf({ kind }: State, view: SubjectView): Pick<SubjectStatus, 'isOwned' | 'isUnprobed' | 'next'> {

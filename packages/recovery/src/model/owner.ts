@@ -28,6 +28,8 @@ export interface OwnerReport {
   readonly reason: Said;
   /** The owner's command that starts it, or tells more. */
   readonly next: string;
+  /** The main process of the watched invocation. It is not the first one after a handover, as when nginx upgrades itself. */
+  readonly main?: ProcessIdentity | undefined;
   /** The owner has been at it for longer than its own time limit. */
   readonly isOverdue?: boolean;
   readonly risks?: RestartRisks;
