@@ -1,5 +1,5 @@
 // Failures that their owner hardly shows, and what a newcomer types and forgets.
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { Deployment, SOON } from './deployment.js';
 import { Machine } from './machine.js';
 import { AS_NOBODY } from './remote-owner.js';
@@ -112,6 +112,50 @@ it('pages the reason for a mistyped name, and says how to end a forgotten watch'
   expect(await said('reknit why nginx')).toContain('nginx-1 running');
   expect(await said('reknit down')).toContain('The watch has ended');
   expect(await said('reknit status --data /var/lib/reknit-watch')).toContain('start it with  reknit watch -d');
+});
+
+describe('a declared nginx', () => {
+  let web: Deployment;
+  const why = (pattern: RegExp): Promise<string> =>
+    vi.waitFor(async () => {
+      const text = await web.reknit('why nginx');
+      expect(text).toMatch(pattern);
+      return text;
+    }, SOON);
+  beforeAll(async () => {
+    web = new Deployment(machine, '/root/web');
+    await web.declare({ nginx: { unit: 'nginx', detect: [{ http: 'http://127.0.0.1/' }], recover: { mode: 'active' } } });
+    await web.reknit('up -d -f reknit.yaml');
+    await web.shows('nginx', { state: 'ok' });
+  }, 120_000);
+  afterAll(() => web.reknit('down'));
+
+  it('is shown with its new main process after it has upgraded itself', async () => {
+    const old = await machine.run('systemctl show -P MainPID nginx; service nginx upgrade >/dev/null');
+    const pid = await until(`systemctl show -P MainPID nginx | grep -vx ${old}`);
+    const row = new RegExp(`nginx-1 +${pid} +running .* MiB`);
+    // The sweep over all units would take up to 30 s.
+    await vi.waitFor(async () => expect(await web.reknit('status')).toMatch(row), { ...SOON, timeout: 15_000 });
+    expect(await web.pagesAbout('nginx')).toBe('');
+  });
+
+  it('has not crashed after its own stop command, and is started only with an approval', async () => {
+    await machine.run('nginx -s stop');
+    const text = await why(/it exited cleanly by itself, and systemd does not start it again; its plan waits for an approval/);
+    expect(await until('grep clean-exit web/pages')).toContain('waits for an approval');
+    expect(`${text} ${await web.reknit('incidents')} ${await web.pagesAbout('nginx')}`).not.toContain('crash');
+    expect(await said('systemctl is-active nginx')).toBe('inactive');
+    await web.reknit(/approve \S+ --plan \w+/.exec(text)![0]);
+    await web.shows('nginx', { state: 'ok' });
+  });
+
+  it('has the file blamed that its error names, although its main file was edited later', async () => {
+    await machine.run(`cd /etc/nginx; echo 'lisen 80;' >conf.d/typo.conf; sleep 2; echo '# fine' >>nginx.conf
+      ! systemctl restart nginx`);
+    const text = await why(/this began after/);
+    await machine.run('rm /etc/nginx/conf.d/typo.conf; systemctl restart nginx');
+    expect(text).toContain('this began after the change of /etc/nginx/conf.d/typo.conf');
+  });
 });
 
 it('follows a failure from a unit through a published port and a container to another unit', async () => {

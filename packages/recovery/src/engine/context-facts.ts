@@ -35,6 +35,7 @@ export function contextFactsOf(host: HostContext, subject: string, servesSince: 
     ...host.driver.surroundings(subject),
     ...clusterFactsOf(host, subject),
     signals: host.signals(subject),
+    ...(host.policy(subject).isOwned && { isOwned: true }),
   };
 }
 

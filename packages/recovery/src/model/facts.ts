@@ -183,6 +183,8 @@ export interface ContextFacts {
   readonly quorum: QuorumView | undefined;
   readonly lag: Lag | undefined;
   readonly locks: readonly ContendedLock[];
+  /** systemd or Docker runs it. */
+  readonly isOwned?: true;
 }
 
 export type ConnectOutcome = 'accepted' | 'refused' | 'no-answer' | 'not-tried';

@@ -27,6 +27,7 @@ export const FAULT_NAMES = [
   'observer-fault',
   'planned-stop',
   'unhealthy',
+  'clean-exit',
 ] as const;
 export type FaultName = (typeof FAULT_NAMES)[number];
 export type Verdict = FaultName | 'not-enough-evidence';

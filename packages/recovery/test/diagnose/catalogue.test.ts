@@ -189,6 +189,7 @@ const DIFFERENCES: readonly Difference[] = [
   ['crash', 'crash-loop', endsOf(5)],
   ['crash', 'hang', { ...silent, exit: undefined }],
   ['crash', 'planned-stop', { plannedStop: { until: NOW + 1000, by: 'operator' } }],
+  ['clean-exit', 'crash', { exit: { code: 1 } }],
   ['crash', 'torn-tail', { signals: [alarm('torn')] }],
   ['dependency-down', 'crash', { ...dead }],
   ['crash-loop', 'config-error', { changedAt: NOW - 12_000 }],

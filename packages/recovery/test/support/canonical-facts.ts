@@ -117,6 +117,7 @@ const KNOWN: Readonly<Record<FaultName, Partial<Facts>>> = {
   crash: dead,
   'crash-loop': { ...dead, ...endsOf(5) },
   'config-error': { ...dead, ...endsOf(5), changedAt: NOW - 15_000 },
+  'clean-exit': { ...dead, exit: { code: 0 }, isOwned: true },
   hang: silent,
   'blocked-loop': { ...silent, silence: { ms: 4000, phi: 12, ranMs: 3900, queuedMs: 20 } },
   gray: { ...alive, votes: downVotes('n2', 'n3').map((vote) => ({ ...vote, forMs: 8000 })) },

@@ -37,6 +37,16 @@ const SITUATIONS: Readonly<Record<FaultName, Readonly<Record<string, Situation>>
       is: 'planned-stop',
     },
   },
+  'clean-exit': {
+    'Reknit runs the program itself, so nobody else may stop it.': { ...dead, exit: { code: 0 }, is: 'crash' },
+    'Its owner starts it again, and it exits each time.': {
+      ...dead,
+      exit: { code: 0 },
+      exits: [5, 4, 3, 2, 1].map((ago) => ({ at: NOW - ago, exit: { code: 0 } })),
+      isOwned: true,
+      is: 'crash-loop',
+    },
+  },
   'crash-loop': {
     'Somebody kills it once a minute, and it held a soak in between.': {
       ...dead,

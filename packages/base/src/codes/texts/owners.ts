@@ -6,6 +6,7 @@ export const OWNERS = {
   'component.unprobed': 'running, not probed',
   'owner.edited': '{path} was edited after its start, and nothing has checked that',
   'owner.exited': '{subject} has exited: {exit}',
+  'owner.exited-cleanly': 'it exited cleanly by itself, and {owner} does not start it again',
   'owner.failed': '{owner} does not start it again: {exit}',
   'owner.finished': 'it has finished',
   'owner.fix-access': 'give its user access, or change  {setting}',

@@ -121,6 +121,7 @@ export const REPAIRS = {
   'incident.superseded': 'superseded by a new incident of the same subject',
 
   'fault.blocked-loop': 'its event loop is blocked',
+  'fault.clean-exit': 'it exited cleanly without a request to systemd or Docker',
   'fault.clock-jump': 'its wall clock is wrong',
   'fault.config-error': 'it cannot run with its configuration',
   'fault.correlated': 'many failed at once',

@@ -6,6 +6,7 @@ export const OWNERS = {
   'component.unprobed': '运行中，未探测',
   'owner.edited': '{path} 在它启动后被修改过，且未经检查',
   'owner.exited': '{subject} 已退出：{exit}',
+  'owner.exited-cleanly': '它已自行正常退出，{owner} 不再启动它',
   'owner.failed': '{owner} 不再启动它：{exit}',
   'owner.finished': '它已运行完毕',
   'owner.fix-access': '为它的用户授权，或修改  {setting}',

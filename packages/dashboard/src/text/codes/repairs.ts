@@ -118,6 +118,7 @@ export const REPAIRS = {
   'incident.superseded': '已被同一对象的新故障事件取代',
 
   'fault.blocked-loop': '事件循环被阻塞',
+  'fault.clean-exit': '它已正常退出，但没有人向 systemd 或 Docker 请求过停止',
   'fault.clock-jump': '系统时钟不准',
   'fault.config-error': '无法以当前配置运行',
   'fault.correlated': '多个实例同时故障',

@@ -2,6 +2,7 @@ import type { Ladder } from '../../model/actions.js';
 import type { Check } from '../../model/check.js';
 import type { FaultName, Verdict } from '../../model/fault-names.js';
 import { BLOCKED_LOOP } from './blocked-loop.js';
+import { CLEAN_EXIT } from './clean-exit.js';
 import { CLOCK_JUMP } from './clock-jump.js';
 import { CONFIG_ERROR } from './config-error.js';
 import { CORRELATED } from './correlated.js';
@@ -46,6 +47,7 @@ export const CATALOGUE: readonly FaultClass[] = [
   CRASH_LOOP,
   TORN_TAIL,
   CRASH,
+  CLEAN_EXIT,
   SLOW_DISK,
   FULL_PARTITION,
   PARTIAL_PARTITION,

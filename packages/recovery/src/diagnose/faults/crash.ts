@@ -1,12 +1,12 @@
 // The process has ended and nobody had announced it. The kernel's word (no such process, or a zombie) is proof and
 // needs no vote. An orderly exit without an announcement is still treated here: the subject is down and nothing
-// promises that it comes back; only the confidence is lower.
+// promises that it comes back; only the confidence is lower. That of a unit or a container is a `clean-exit`.
 
 import { say, TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import { sayExit } from '../../model/facts.js';
 import { type FaultDefinition, worded } from './fault-class.js';
-import { ANNOUNCED, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/process.js';
+import { ANNOUNCED, EXITED_CLEANLY, FATAL_MARK, ORDERLY_EXIT, PROCESS_LIVES } from './shared/process.js';
 
 export const CRASH: FaultDefinition = {
   name: 'crash',
@@ -59,6 +59,7 @@ export const CRASH: FaultDefinition = {
       weight: -1,
       ...worded((f) => (f.connect === 'accepted' ? say('finding.port-accepts') : undefined)),
     },
+    { ...EXITED_CLEANLY, weight: 'rules-out' },
     ORDERLY_EXIT,
     ANNOUNCED,
   ],
@@ -66,7 +67,7 @@ export const CRASH: FaultDefinition = {
   ladder: [['restart'], ['relocate'], ['page']],
   cooldownMs: 0,
   verification: FULL_VERIFICATION,
-  neighbours: ['crash-loop', 'hang', 'planned-stop', 'torn-tail', 'dependency-down'],
+  neighbours: ['crash-loop', 'hang', 'planned-stop', 'torn-tail', 'dependency-down', 'clean-exit'],
   suppresses: [],
   waitsFor: [],
   follows: ['dependsOn', 'sameHost'],

@@ -71,6 +71,18 @@ export const ORDERLY_EXIT: EvidenceRule = {
   ...worded((f) => (endedInOrder(f) ? say('finding.graceful-exit', { reason: f.exitMark?.reason }) : undefined)),
 };
 
+/** Reknit is the only one who stops a program of its own, so there an exit with code 0 remains a crash. A series of exits is a loop. */
+export const EXITED_CLEANLY: EvidenceRule = {
+  id: 'exited-cleanly',
+  from: 'exit status',
+  means: 'systemd or Docker runs it, and it has exited with code 0',
+  weight: 6,
+  ...worded((f) => {
+    const isClean = f.isOwned === true && f.processState === 'gone' && f.exit?.code === 0 && f.exit.oomKilled !== true;
+    return isClean && repeatedExitCount(f) < LOOP_EXITS ? sayExit(f.exit) : undefined;
+  }),
+};
+
 export const isAlive = ({ processState }: Facts): boolean =>
   processState === 'running' || processState === 'stopped' || processState === 'blocked';
 
