@@ -41,7 +41,23 @@ export function accountAlong(lead: HealthCondition, all: readonly HealthConditio
   const root = [...callers, ...chain.slice(1)].findLast(({ facts }) => facts !== undefined);
   const cause = chain.findLast(({ rootCause }) => rootCause !== undefined)?.rootCause;
   const behind = root?.facts?.map((each): BaseFact => ({ ...each, isElsewhere: true }));
-  return accountOf({ rootCause: withChain(cause, lead, all), facts: joinFacts(lead.facts, behind) });
+  return accountOf({
+    rootCause: withChain(cause, lead, all),
+    facts: withCallersChanges(joinFacts(lead.facts, behind), lead, all),
+  });
+}
+
+/** The page about a condition replaces those about all that it breaks, so it tells what has changed there too. */
+export function withCallersChanges(
+  facts: readonly BaseFact[] | undefined,
+  condition: HealthCondition | undefined,
+  all: readonly HealthCondition[],
+): readonly BaseFact[] {
+  const isBroken = (each: HealthCondition): boolean => each !== condition && causeChain(each, all).includes(condition!);
+  const changes = all
+    .filter((each) => each.facts !== undefined && isBroken(each))
+    .flatMap((each) => each.facts!.filter(({ kind }) => kind === 'change'));
+  return changes.reduce((known, change) => joinFacts(known, [{ ...change, isElsewhere: true }]), facts ?? []);
 }
 
 /** Adds the longest chain that leads through the condition, so that a page about any link shows the way from the symptom. */

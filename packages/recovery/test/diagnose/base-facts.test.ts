@@ -15,6 +15,7 @@ import {
 import { withEarlier } from '../../src/diagnose/chain/gather-facts.js';
 import { withBoundedFacts } from '../../src/engine/watch/subject-report.js';
 import { deriveConditions } from '../../src/index.js';
+import { accountAlong } from '../../src/report/account.js';
 import { accountRows } from '../../src/report/index.js';
 
 const NOW = 100_000;
@@ -143,6 +144,23 @@ test('the process behind a lock is told once, although both ends see it', () => 
   expect(accountRows({ facts }, NOW, 3).map(({ text }) => text)).toEqual([
     expect.stringContaining('127.0.0.1:81'),
     expect.stringContaining('pid 4 (psql)'),
+  ]);
+});
+
+test('the page about a root tells a change in what it breaks, however far away, and none of a bystander', () => {
+  const condition = (name: string, causedBy: string | undefined, more: Partial<CauseFacts>) => ({
+    ...{ id: name, name, kind: 'component', state: 'down', causedBy },
+    facts: factsOf({ subject: `${name}-1`, ...more }),
+  });
+  const all = [
+    condition('db', undefined, { errors: errorsOf([NOW, 'Error: no such table']) }),
+    condition('api', 'db', {}),
+    condition('edge', 'api', { timeline: DEPLOY }),
+    condition('mail', undefined, { timeline: DEPLOY }),
+  ];
+  expect(accountRows(accountAlong(all[0], all), NOW, 3).map(({ text }) => text)).toEqual([
+    expect.stringContaining('no such table'),
+    expect.stringMatching(/revision 7.*edge|edge.*revision 7/),
   ]);
 });
 

@@ -7,7 +7,7 @@ import type { Millis } from '@reknit/base';
 import type { FleetLink } from '../../fleet/fleet-link.js';
 import { shiftedFacts } from '../../model/base-facts.js';
 import { BACKUP_SUBJECT, isAboutCondition, isClosed, isFinal } from '../../model/incident.js';
-import { accountAlong, accountOf, withChain } from '../../report/account.js';
+import { accountAlong, accountOf, withCallersChanges, withChain } from '../../report/account.js';
 import { BACKUP_ID, conditionId, describeState, type HealthCondition } from '../../report/health/condition.js';
 import { deriveConditions } from '../../report/health/derive.js';
 import { type Alarm, type HealthEvidence, isReporting, type SubjectReport } from '../../report/health/evidence.js';
@@ -219,7 +219,7 @@ export class Alarms {
     const record = host.journal.memory.incidents.get(incident);
     const rootCause = withChain(host.examinations?.explanationOf(subject) ?? record?.rootCause, own, conditions);
     const facts = shiftedFacts(host.examinations?.factsOf(subject) ?? record?.facts, host.skewMs());
-    const account = accountOf({ rootCause, facts }, conditions);
+    const account = accountOf({ rootCause, facts: withCallersChanges(facts, own, conditions) }, conditions);
     const worded = withAccount(withRefusal(page, own, conditions, this.#options.evidence()), account);
     const losses = describeLosses(conditions.filter(({ id }) => scope.conditions.includes(id)));
     reporter.pager.release(
