@@ -169,7 +169,7 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     peers: [],
     rounds: 1,
     quickRounds: 1,
-    measure: async (common) => ({ samples: measureDiagnosis(common) }),
+    measure: async (common, { docs }) => ({ samples: measureDiagnosis(common, docs) }),
   },
 };
 
