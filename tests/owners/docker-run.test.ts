@@ -101,6 +101,17 @@ test('after a reboot, the stopped container does not keep its name from the next
   expect(await reknit('logs worker')).not.toContain('already in use');
 });
 
+test('a stopped daemon stays stopped although systemd holds its socket, and the program follows its start', async () => {
+  const id = await up({ command: 'docker run --rm --stop-timeout 1 app sleep 1001' });
+  await machine.run('systemctl stop docker');
+  onTestFinished(async () => void (await machine.run('systemctl start docker; docker start stranger')));
+  const status = async (): Promise<string> => (await machine.try('cd /srv/site; reknit status --json')).stdout;
+  await expect.poll(status, PACE).toContain('Docker was stopped');
+  expect((await machine.try('systemctl is-active docker.socket docker')).stdout).toBe('active\ninactive');
+  await machine.run('systemctl start docker');
+  await theOneAfter(id);
+});
+
 test('a container that outlives the daemon gets no twin, and is replaced once Docker is back', async () => {
   await machine.write('/etc/docker/daemon.json', '{ "live-restore": true }');
   await machine.run('systemctl reload docker');

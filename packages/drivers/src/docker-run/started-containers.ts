@@ -5,7 +5,8 @@
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
 import { sameProcess } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
-import { DockerApi } from '../owners/docker-api.js';
+import { DEFAULT_HOST, DockerApi } from '../owners/docker-api.js';
+import { requireNoStop } from '../owners/docker-daemon.js';
 import { OwnerError } from '../owners/owner.js';
 import type { Environment } from '../owners/systemctl.js';
 import { cgroupOf, pidsIn } from '../process/cgroups.js';
@@ -71,7 +72,7 @@ export class StartedContainers {
     return this.#records.has(subject);
   }
 
-  /** Returns undefined unless the command is a `docker run` that can be followed. @throws if an earlier container may still run */
+  /** Returns undefined unless the command is a `docker run` that can be followed. @throws if it must not run now */
   plan({ subject, token, words, env }: Start): PlannedContainer | undefined {
     const survivor = this.survivorOf(subject);
     if (survivor !== undefined) {
@@ -83,6 +84,7 @@ export class StartedContainers {
     }
     const { host, options, optionsAt } = readDockerRun(words, { ...process.env, ...env }) ?? {};
     if (host === undefined || options === undefined || optionsAt === undefined) return undefined;
+    requireNoStop(process.env, host || DEFAULT_HOST);
     const label = labelOf({ mark: ownerMark(subject, this.#directory), token });
     // Its name would block the next start, and a restart policy would start it again. Any other stays, as it does without Reknit.
     const afterwards = options.has('--name') || (options.get('--restart') ?? 'no') !== 'no' ? 'remove' : 'keep';

@@ -5,7 +5,7 @@ import { daemonCheck } from './docker-daemon.js';
 import { OwnerError } from './owner.js';
 import type { Environment } from './systemctl.js';
 
-const DEFAULT_HOST = 'unix:///var/run/docker.sock';
+export const DEFAULT_HOST = 'unix:///var/run/docker.sock';
 const ANSWER_MS = 15_000;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -41,7 +41,15 @@ export class DockerApi {
   }
 
   /** @param timeoutMs 0 waits for ever */
-  async ask(method: string, path: string, timeoutMs: number = ANSWER_MS): Promise<DockerAnswer> {
+  ask(method: string, path: string, timeoutMs: number = ANSWER_MS): Promise<DockerAnswer> {
+    return this.#send(method, path, timeoutMs, undefined);
+  }
+
+  post(path: string, body: object): Promise<DockerAnswer> {
+    return this.#send('POST', path, ANSWER_MS, JSON.stringify(body));
+  }
+
+  async #send(method: string, path: string, timeoutMs: number, body: string | undefined): Promise<DockerAnswer> {
     await this.#requireDaemon();
     return new Promise((resolve, reject) => {
       const fail = (error: NodeJS.ErrnoException): void => reject(this.#explain(error));
@@ -50,6 +58,7 @@ export class DockerApi {
         path,
         agent: method === 'GET' && this.#agent,
         timeout: timeoutMs,
+        ...(body !== undefined && { headers: { 'content-type': 'application/json' } }),
         ...this.#address(),
       });
       request.on('timeout', () => request.destroy(new Error('it timed out')));
@@ -64,7 +73,7 @@ export class DockerApi {
         });
         response.on('error', fail).on('end', () => resolve({ status: response.statusCode!, bytes: Buffer.concat(pieces) }));
       });
-      request.end();
+      request.end(body);
     });
   }
 

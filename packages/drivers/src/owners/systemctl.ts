@@ -80,7 +80,7 @@ export async function show(
   return names.map((name) => found.get(name) ?? new Map());
 }
 
-function parseBlock(block: string): Properties {
+export function parseBlock(block: string): Properties {
   const properties = new Map<string, string[]>();
   for (const [, key, value] of block.matchAll(/^(\w+)=(.*)$/gm)) properties.set(key!, [...(properties.get(key!) ?? []), value!]);
   return properties;
