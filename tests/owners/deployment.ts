@@ -31,9 +31,9 @@ export class Deployment {
     this.#directory = directory;
   }
 
-  async create(kind: OwnerKind, name: string, restart: Policy = 'on-failure'): Promise<void> {
+  async create(kind: OwnerKind, name: string, restart: Policy = 'on-failure', graceS = 3): Promise<void> {
     await this.#machine.write(`/srv/${name}.sh`, SERVICE);
-    await this.#machine.run(`mkfifo /srv/${name}.pipe\n${WORDS[kind].create(name, restart)}`);
+    await this.#machine.run(`mkfifo /srv/${name}.pipe\n${WORDS[kind].create(name, restart, graceS)}`);
   }
 
   async declare(components: object): Promise<void> {

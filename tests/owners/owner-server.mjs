@@ -1,8 +1,10 @@
 // Runs inside the machine, and lets a test outside call the adapters. It takes one call in each line, and answers in one.
 import { createInterface } from 'node:readline';
 import { createOwners } from '../../packages/drivers/dist/owners/create-owners.js';
+import { createNodeDisk } from '../../packages/runtime/dist/node/index.js';
 
-const owner = createOwners()[process.argv[2]];
+const loanFile = { disk: createNodeDisk(), path: `/tmp/loans-${process.pid}/lent-policies.json` };
+const owner = createOwners(process.env, loanFile)[process.argv[2]];
 const heard = new Map();
 let listChanges = 0;
 

@@ -41,7 +41,7 @@ export type Policy = 'no' | 'on-failure' | 'always' | 'unless-stopped';
 
 export interface Words {
   /** Creates and starts a service that runs /srv/NAME.sh with TOKEN set. */
-  create(name: string, restart: Policy): string;
+  create(name: string, restart: Policy, graceS?: number): string;
   /** Prints the pid of its main process. */
   pid(name: string): string;
   stop(name: string): string;
@@ -59,14 +59,14 @@ export const TOKEN = 'two "odd" words';
 
 export const WORDS: Readonly<Record<OwnerKind, Words>> = {
   unit: {
-    create: (name, restart) => `cat >/etc/systemd/system/${name}.service <<'END'
+    create: (name, restart, graceS = 3) => `cat >/etc/systemd/system/${name}.service <<'END'
 [Service]
 ExecStart=/bin/bash /srv/${name}.sh
 WorkingDirectory=/srv
 Environment='TOKEN=${TOKEN}'
 Restart=${restart === 'unless-stopped' ? 'always' : restart}
 KillMode=mixed
-TimeoutStopSec=3
+TimeoutStopSec=${graceS}
 END
 systemctl start ${name}`,
     pid: (name) => `systemctl show -P MainPID ${name}`,
@@ -76,8 +76,8 @@ systemctl start ${name}`,
     restartDaemon: 'systemctl restart systemd-journald',
   },
   container: {
-    create: (name, restart) =>
-      `docker run -d --name ${name} --network none --restart ${restart === 'on-failure' ? 'on-failure:5' : restart} --stop-timeout 3 -v /srv:/srv -w /srv -e 'TOKEN=${TOKEN}' app /bin/bash /srv/${name}.sh`,
+    create: (name, restart, graceS = 3) =>
+      `docker run -d --name ${name} --network none --restart ${restart === 'on-failure' ? 'on-failure:5' : restart} --stop-timeout ${graceS} -v /srv:/srv -w /srv -e 'TOKEN=${TOKEN}' app /bin/bash /srv/${name}.sh`,
     pid: (name) => `docker inspect -f '{{.State.Pid}}' ${name}`,
     stop: (name) => `docker stop -t 3 ${name}`,
     start: (name) => `docker start ${name}`,

@@ -15,13 +15,15 @@ afterAll(() => machine.stop());
 
 const hang = (name: string): Promise<string> => machine.run(`kill -STOP $(${WORDS.container.pid(name)})`);
 const statusAtDocker = (name: string): Promise<string> => machine.run(`docker inspect -f '{{.State.Status}}' ${name}`);
+const settingsAtDocker = (name: string): Promise<string> => machine.run(`docker inspect -f '{{json .HostConfig}}' ${name}`);
+const policyAtDocker = async (name: string): Promise<string> => JSON.parse(await settingsAtDocker(name)).RestartPolicy.Name;
 
 describe.concurrent('the adapter for Docker', () => {
-  let owners: Record<'root' | 'user', RemoteOwner>;
+  let root: RemoteOwner;
   beforeAll(() => {
-    owners = { root: remoteOwner(machine, 'container'), user: remoteOwner(machine, 'container', AS_DOCKER_USER) };
+    root = remoteOwner(machine, 'container');
   });
-  afterAll(() => Promise.all(Object.values(owners).map((owner) => owner.close())));
+  afterAll(() => root.close());
 
   /** It answers only its stop signal, and exits with 0 then. */
   async function create(name: string, options: string, signal = 'TERM'): Promise<void> {
@@ -30,42 +32,43 @@ describe.concurrent('the adapter for Docker', () => {
     await vi.waitFor(async () => expect(await machine.run(`docker logs ${name}`)).toBe('ready'), SOON);
   }
 
-  const USUAL = { manner: 'orderly', byDocker: 0, before: ':', as: 'root', log: 'ready\nasked\nready', signal: 'TERM' } as const;
-
   it.each([
-    { ...USUAL, name: 'kept', policy: 'unless-stopped --stop-signal QUIT', signal: 'QUIT', gap: undefined, byDocker: 1 },
-    {
-      ...USUAL,
-      name: 'killed',
-      policy: 'on-failure',
-      gap: 'unless-killed',
-      manner: 'may-kill',
-      byDocker: 1,
-      log: 'ready\nready',
-    },
-    { ...USUAL, name: 'exited', policy: 'on-failure', gap: 'unless-killed' },
-    { ...USUAL, name: 'plain', policy: 'no', gap: 'no-policy' },
-    { ...USUAL, name: 'reloaded', policy: 'always', gap: 'policy-suspended', before: 'docker kill -s HUP reloaded' },
-    { ...USUAL, name: 'foreign', policy: 'always', gap: 'no-rights', as: 'user' },
-  ] as const)('restarts the container $name with the policy $policy, and reports the gap $gap', async (row) => {
-    const { name, policy, gap, manner, byDocker, before, as, log, signal } = row;
-    const owner = owners[as];
+    { name: 'kept', policy: 'unless-stopped --stop-signal QUIT', signal: 'QUIT' },
+    { name: 'exited', policy: 'on-failure:3', signal: 'TERM' },
+    { name: 'plain', policy: 'no --memory 100m --cpu-shares 512', signal: 'TERM' },
+  ])('has Docker restart a container with the policy $policy, and leaves its settings as they were', async (row) => {
+    const { name, policy, signal } = row;
     await create(name, `--restart ${policy}`, signal);
-    await machine.run(before);
-    expect((await owner.declaration(name))!.restartGap).toBe(gap);
-    expect(await owner.restart(name, (await owner.read(name)).invocation!, manner)).toEqual({ kind: 'done' });
-    expect(await owner.read(name)).toMatchObject({ phase: 'running', restarts: byDocker });
-    await vi.waitFor(async () => expect(await machine.run(`docker logs ${name}`)).toBe(log), SOON);
+    const settings = await settingsAtDocker(name);
+    expect(await root.restart(name, (await root.read(name)).invocation!)).toEqual({ kind: 'done' });
+    expect(await root.read(name)).toMatchObject({ phase: 'running', restarts: 1 });
+    await vi.waitFor(async () => expect(await machine.run(`docker logs ${name}`)).toBe('ready\nasked\nready'), SOON);
+    expect(await settingsAtDocker(name)).toBe(settings);
   });
 
-  it('leaves a container running that Docker would remove at its exit', async () => {
-    await create('fleeting', '--rm');
-    const { invocation } = await owners.root.read('fleeting');
-    expect(await owners.root.restart('fleeting', invocation!)).toEqual({
-      kind: 'failed',
-      detail: expect.stringContaining('--rm'),
-    });
-    expect(await owners.root.read('fleeting')).toMatchObject({ phase: 'running', invocation });
+  /** Each of these makes an event, and Docker keeps 256. */
+  const FORGET = `for at in {1..260}; do curl -fs -X POST --unix-socket /run/docker.sock 'http://docker/images/app/tag?repo=app'; done`;
+
+  it.each([
+    { name: 'fleeting', options: '--rm', as: 'root', before: ':', why: /--rm/ },
+    {
+      name: 'reloaded',
+      options: '--restart always',
+      as: 'root',
+      before: `docker kill -s HUP reloaded; ${FORGET}; ! docker events --since 1 --until 0s | grep kill`,
+      why: /docker kill has suspended.*docker restart reloaded/,
+    },
+    { name: 'foreign', options: '--restart always', as: 'user', before: ':', why: /only root.*docker restart foreign/ },
+  ] as const)('leaves the container $name running, because no policy would start it again', async (row) => {
+    const { name, options, as, before, why } = row;
+    await create(name, options);
+    await machine.run(before);
+    // A new adapter has seen no event.
+    const owner = remoteOwner(machine, 'container', as === 'user' ? AS_DOCKER_USER : '');
+    const { invocation } = await owner.read(name);
+    expect(await owner.restart(name, invocation!)).toEqual({ kind: 'failed', detail: expect.stringMatching(why) });
+    expect(await owner.read(name)).toMatchObject({ phase: 'running', invocation });
+    await owner.close();
   });
 });
 
@@ -79,23 +82,35 @@ describe.concurrent('an agent that repairs a container', () => {
     return watched;
   }
 
-  /** Returns the words that approve the plan. */
-  const offerOf = (watched: Deployment): Promise<string> =>
-    vi.waitFor(async () => {
-      const status = await watched.reknit('status');
-      expect(status).toContain('without the restart policy always or unless-stopped');
-      return /(?<=reknit )approve \S+ --plan \w+/.exec(status)![0];
-    }, SOON);
+  /** Returns once the agent has sent the stop signal. The service lingers until NAME.slow is removed. */
+  async function beginSlowRestart(name: string): Promise<Deployment> {
+    const watched = new Deployment(machine, `/root/${name}`);
+    await watched.create('container', name, 'no', 60);
+    await watched.declare({ [name]: { container: name, ...REPAIRED } });
+    await watched.reknit('up -f reknit.yaml --detach');
+    await watched.shows(name, { state: 'ok' });
+    await machine.run(`touch /srv/${name}.slow`);
+    await watched.tell(name, 'FATAL');
+    await machine.run(`timeout 60 sh -c 'until [ -e /srv/${name}.asked ]; do sleep 0.05; done'`);
+    return watched;
+  }
 
-  it('restarts one with the policy on-failure by itself only if it hangs', async () => {
-    const watched = await watch('wary', 'on-failure');
+  it('restarts one without a policy that hangs', async () => {
+    const watched = await watch('wary', 'no');
     await hang('wary');
     await vi.waitFor(async () => expect(await watched.reknit('incidents')).toContain('resolved'), SOON);
     // The exit that it has caused is no crash.
     expect(JSON.parse(await watched.reknit('incidents --json')).incidents).toMatchObject([{ diagnosis: { verdict: 'hang' } }]);
-    await watched.tell('wary', 'FATAL');
-    await offerOf(watched);
-    expect(await watched.starts('wary')).toBe(2);
+    expect([await watched.starts('wary'), await policyAtDocker('wary')]).toEqual([2, 'no']);
+    await watched.reknit('down');
+  });
+
+  it('pages with the command to type if it may not restart one', async () => {
+    const watched = await watch('signalled', 'always');
+    await machine.run('docker kill -s WINCH signalled');
+    await hang('signalled');
+    await vi.waitFor(async () => expect(await watched.pagesAbout('signalled')).toContain('docker restart signalled'), SOON);
+    expect([await watched.starts('signalled'), await statusAtDocker('signalled')]).toEqual([1, 'running']);
     await watched.reknit('down');
   });
 
@@ -120,37 +135,39 @@ describe.concurrent('an agent that repairs a container', () => {
     await watched.reknit('down');
   });
 
-  it('restarts one without a policy only with an approval, and completes that before down', async () => {
-    const watched = await watch('bare', 'no');
-    await machine.run('touch /srv/bare.slow');
-    await watched.tell('bare', 'FATAL');
-    const approved = watched.reknit(await offerOf(watched));
-    await machine.run(watched.untilRestart('bare'));
-    await watched.reknit('down');
-    await approved;
+  it('completes a restart before down, and gives the policy back', async () => {
+    const watched = await beginSlowRestart('bare');
+    await Promise.all([watched.reknit('down'), machine.run('sleep 2; rm /srv/bare.slow')]);
     await vi.waitFor(async () => expect(await watched.starts('bare')).toBe(2), SOON);
-    expect(await statusAtDocker('bare')).toBe('running');
+    expect([await statusAtDocker('bare'), await policyAtDocker('bare')]).toEqual(['running', 'no']);
   });
 
-  it('pages if the last agent was killed between the exit and the start', async () => {
-    const watched = await watch('cut', 'no');
-    await machine.run('touch /srv/cut.slow');
-    await watched.tell('cut', 'FATAL');
-    const approve = await offerOf(watched);
+  it('gives back the policy that a killed agent has lent', async () => {
+    const watched = await beginSlowRestart('orphan');
     const agent = await watched.agentPid();
-    const frozen = machine.run(`until [ -e /srv/cut.asked ]; do sleep 0.05; done; kill -STOP ${agent}`);
-    const approved = watched.reknit(approve);
-    await frozen;
-    await machine.run(`rm /srv/cut.slow; docker wait cut; kill -KILL ${agent}`);
-    await vi.waitFor(
-      async () => expect(await watched.pagesAbout('cut')).toMatch(/in the middle of its restart.*docker start cut/),
-      SOON,
-    );
-    expect(await statusAtDocker('cut')).toBe('exited');
-    await machine.run('docker start cut');
-    await watched.shows('cut', { state: 'ok' });
+    await machine.run(`kill -STOP ${agent}; rm /srv/orphan.slow`);
+    await vi.waitFor(async () => expect(await watched.starts('orphan')).toBe(2), SOON);
+    expect(await policyAtDocker('orphan')).toBe('unless-stopped');
+    await machine.run(`kill -KILL ${agent}`);
+    await vi.waitFor(async () => expect(await policyAtDocker('orphan')).toBe('no'), SOON);
     await watched.reknit('down');
-    await approved;
+  });
+
+  it.each([
+    ['lapsed', 'its agent', false],
+    ['cut', 'the next agent', true],
+  ])('%s is paged by %s, and not started, if Docker does not start it after the exit', async (name, _, isKilled) => {
+    const watched = await beginSlowRestart(name);
+    const agent = await watched.agentPid();
+    const exit = `docker kill -s WINCH ${name}; rm /srv/${name}.slow; docker wait ${name}`;
+    await machine.run(isKilled ? `kill -STOP ${agent}; ${exit}; kill -KILL ${agent}` : exit);
+    const page = new RegExp(`its restart was not completed.*docker start ${name}`);
+    await vi.waitFor(async () => expect(await watched.pagesAbout(name)).toMatch(page), SOON);
+    await vi.waitFor(async () => expect(await policyAtDocker(name)).toBe('no'), SOON);
+    expect(await statusAtDocker(name)).toBe('exited');
+    await machine.run(`docker start ${name}`);
+    await watched.shows(name, { state: 'ok' });
+    await watched.reknit('down');
   });
 });
 

@@ -11,8 +11,9 @@ const RACES = 50;
 const LANES = 2;
 const FAULTS = [
   { fault: 'ill', policy: 'always' },
-  { fault: 'hung', policy: 'always' },
+  { fault: 'hung', policy: 'no' },
   { fault: 'hung', policy: 'on-failure' },
+  { fault: 'ill', policy: 'no' },
 ] as const;
 /** A stop comes within so many seconds after a moment of the repair. Most aim at the gap between the exit and the new start. */
 const AIMS = [

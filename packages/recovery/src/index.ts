@@ -168,7 +168,7 @@ export * from './model/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './model/incident-id.js';
 export type { MeasuredAnswer, MeasuredError, Measures } from './model/measures.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './model/merge-incidents.js';
-export type { OwnerReport, OwnerState, RestartRisks } from './model/owner.js';
+export type { OwnerReport, OwnerState } from './model/owner.js';
 export type {
   Call,
   Clearance,

@@ -1,5 +1,6 @@
 // The driver for all declared components. To the programs that Reknit starts it adds the services that systemd or Docker runs.
 // Those share the declarations, probes, hooks, logs and the examiner. Only the adapter of their owner starts or signals them.
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
 import {
@@ -65,7 +66,8 @@ export class OwnedDriver extends ProcessDriver {
   constructor(options: OwnedDriverOptions) {
     super(options);
     this.#options = options;
-    this.owners = options.owners ?? createOwners();
+    const loanFile = { disk: options.runtime.disk, path: join(options.directory, 'lent-policies.json') };
+    this.owners = options.owners ?? createOwners(process.env, loanFile);
     this.#stamp = steadyStamp(options.runtime.clock);
     this.#heartbeat = new Heartbeat(options.runtime.clock, options.instruments);
     for (const [subject, { component }] of this.parts.bySubject)

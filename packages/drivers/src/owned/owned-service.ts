@@ -1,12 +1,12 @@
 // Follows one service at its owner, and keeps what the engine and the examiner ask about it. It has no timer of its own: the owner
 // tells of each change, and the driver calls `look` for all services together.
 import { type Millis, messageOf } from '@reknit/base';
-import { say } from '@reknit/base/codes';
-import type { ActOutcome, Order, OwnerReport, ProcessEnd, RestartRisks, TailPosition } from '@reknit/recovery';
+import { type Said, say } from '@reknit/base/codes';
+import type { ActOutcome, Order, OwnerReport, ProcessEnd, TailPosition } from '@reknit/recovery';
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
 import { type Mount, readMounts } from '../examine/mounts.js';
 import type { SubjectView } from '../examine/subject-view.js';
-import type { Owner, ServiceDeclaration, ServiceState } from '../owners/owner.js';
+import { type Owner, OwnerError, type ServiceDeclaration, type ServiceState } from '../owners/owner.js';
 import { logFilesOf, pidsOf } from '../owners/service-processes.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { HealthCheck } from './health-check.js';
@@ -15,7 +15,7 @@ import { recentLogsOf } from './known-logs.js';
 import { OutputCopy } from './output-copy.js';
 import type { ServiceSecrets } from './owned-secrets.js';
 import { OwnerChanges } from './owner-changes.js';
-import { findRisks } from './restart-risk.js';
+import { findRisk } from './restart-risk.js';
 import { asDeclaredByOwner, hasOwnNamespace, mountsWithoutProcess, networkOf, withSources } from './service-view.js';
 import { commandToLook, OWNER_NAMES, pendingMsMax, type ServiceName, standingOf } from './standing.js';
 
@@ -67,7 +67,7 @@ export class OwnedService {
   #silence: { readonly error: string; readonly since: number } | undefined;
   #main: ProcessIdentity | undefined;
   #mounts: readonly Mount[] | undefined;
-  #risks: RestartRisks = {};
+  #risk: Said | undefined;
   #findLogsAt = 0;
   #version = 0;
   #onChange: (() => void) | undefined;
@@ -100,7 +100,7 @@ export class OwnedService {
     const isProbed = this.#hasProbe || this.#declaration?.hasHealthCheck === true;
     const restartsInSteps = this.service.kind === 'container';
     const { main } = this;
-    return { version: this.#version, invocation, main, isOverdue, isProbed, restartsInSteps, risks: this.#risks, ...standing };
+    return { version: this.#version, invocation, main, isOverdue, isProbed, restartsInSteps, risk: this.#risk, ...standing };
   }
 
   /** Its invocation, if that is the one that the engine watches and it has not ended. */
@@ -141,7 +141,7 @@ export class OwnedService {
     const watched = this.#invocations.take(process) ?? this.watched!;
     this.watched = watched;
     this.#onEnd = onEnd;
-    this.#risks = {};
+    this.#risk = undefined;
     this.processState = 'running';
     this.#tellEnd();
     return this.#output.positionAfter(this.#outputBegin(watched));
@@ -176,33 +176,27 @@ export class OwnedService {
     if (living === undefined) return;
     this.#options.secrets.readProcesses();
     await this.#output.readFiles(this.#now);
-    if (this.#options.managed().component.policy.mode !== 'observe' || this.#risks.serving !== undefined)
-      await this.#findRisks(living);
+    if (this.#options.managed().component.policy.mode !== 'observe' || this.#risk !== undefined) await this.#findRisk(living);
   }
 
   async restart({ process, isSilent = false }: Order): Promise<ActOutcome> {
     const { owner } = this.#options;
     const { living } = this;
-    const condition = isSilent ? 'silent' : 'serving';
-    const knewRisk = this.#risks[condition] !== undefined;
     if (process !== undefined && (living?.process.pid !== process.pid || living.process.startTime !== process.startTime))
       return { kind: 'busy', detail: 'it has been stopped or restarted meanwhile' };
     try {
-      if (living !== undefined && !knewRisk) await this.#findRisks(living);
-      const risk = this.#risks[condition];
       // The engine has weighed a known risk. One that is found only now makes it ask again.
-      if (!knewRisk && risk !== undefined) return { kind: 'busy', detail: risk.text };
+      const newRisk = living !== undefined && !isSilent && this.#risk === undefined ? await this.#findRisk(living) : undefined;
+      if (newRisk !== undefined) return { kind: 'busy', detail: newRisk.text };
       const { name } = this.#followed;
       this.#isRestarting = true;
-      const outcome = await (process === undefined
-        ? owner.start(name)
-        : owner.restart(name, living!.id, isSilent ? 'may-kill' : 'orderly'));
+      const outcome = await (process === undefined ? owner.start(name) : owner.restart(name, living!.id));
       // The engine must know what has become of it before it hears the outcome.
       await this.#receive(await owner.read(name));
       if (outcome.kind === 'done') return { kind: 'done', detail: `${OWNER_NAMES[owner.kind]} has restarted it` };
       return { kind: outcome.kind === 'skipped' ? 'busy' : 'failed', detail: outcome.detail };
     } catch (error) {
-      return { kind: 'failed', detail: messageOf(error) };
+      return { kind: error instanceof OwnerError && error.reason === 'stopped' ? 'busy' : 'failed', detail: messageOf(error) };
     } finally {
       this.#isRestarting = false;
     }
@@ -375,13 +369,14 @@ export class OwnedService {
     if (this.#output.hasFiles) void this.#output.readFiles(isFirstSight ? 0 : this.#now);
   }
 
-  async #findRisks({ since }: Invocation): Promise<void> {
+  async #findRisk({ since }: Invocation): Promise<Said | undefined> {
     await this.#readDeclaration();
     const { config, hooks } = this.#options.managed().component;
     const declaration = this.#declaration;
     // systemd gives its times in whole seconds.
     const question = { ...this.#followed, config, since: since + 1000, hasCheck: hooks?.check !== undefined };
-    this.#risks = declaration === undefined ? {} : await findRisks({ ...question, declaration });
+    this.#risk = declaration && (await findRisk({ ...question, declaration }));
+    return this.#risk;
   }
 
   #mainOf(state: ServiceState): ProcessIdentity | undefined {

@@ -1,11 +1,10 @@
-// Finds why a restart needs an approval: it may not come back, it takes others with it, or it could undo a stop.
+// Finds why the restart of a service that still serves needs an approval: it may not come back, or it takes others with it.
 import { join } from 'node:path';
 import { type Message, say } from '@reknit/base/codes';
-import type { RestartRisks } from '@reknit/recovery';
 import { CONFIG_FILE } from '../examine/declared.js';
 import { type Mount, onMountOf, readMounts } from '../examine/mounts.js';
 import { guardedFs as fs } from '../files/guarded-fs.js';
-import type { RestartGap, ServiceDeclaration } from '../owners/owner.js';
+import type { ServiceDeclaration } from '../owners/owner.js';
 import { OWNER_NAMES, type ServiceName } from './standing.js';
 
 /** A tree of settings such as /etc/nginx has a few dozen entries. */
@@ -34,20 +33,7 @@ function settingsOf({ kind, name }: ServiceName, { files, command, mounts }: Ser
   return [...files, ...named, `/etc/${packageOf(name)}`];
 }
 
-const GAPS = {
-  'no-policy': 'owner.no-policy',
-  'unless-killed': 'owner.no-policy',
-  'policy-suspended': 'owner.policy-suspended',
-  'no-rights': 'owner.no-rights',
-} as const satisfies Record<RestartGap, string>;
-
-export async function findRisks(question: RiskQuestion): Promise<RestartRisks> {
-  const { restartGap } = question.declaration;
-  const gap = restartGap && say(GAPS[restartGap]);
-  return { serving: (await findRiskToService(question)) ?? gap, silent: restartGap === 'unless-killed' ? undefined : gap };
-}
-
-async function findRiskToService(question: RiskQuestion): Promise<Message | undefined> {
+export async function findRisk(question: RiskQuestion): Promise<Message | undefined> {
   const { kind, name, declaration, config, since, hasCheck } = question;
   if (declaration.restartsWith.length > 0)
     return say('owner.restarts-others', { owner: OWNER_NAMES[kind], names: declaration.restartsWith.join(', ') });

@@ -32,6 +32,7 @@ export interface Container {
   readonly Path: string;
   readonly Args: readonly string[] | null;
   readonly Image: string;
+  readonly HostnamePath?: string;
   readonly RestartCount: number;
   readonly State: {
     readonly Status: string;
@@ -128,14 +129,17 @@ export interface SinceStart {
   readonly wasSignalled: boolean;
 }
 
-function endOf({ State, HostConfig }: Container, { requestedAt, hasExit }: SinceStart): ServiceEnd {
+export const restartsAfterAnyExit = ({ HostConfig }: Container): boolean =>
+  ['always', 'unless-stopped'].includes(HostConfig.RestartPolicy?.Name ?? '');
+
+function endOf(container: Container, { requestedAt, hasExit }: SinceStart): ServiceEnd {
+  const { State } = container;
   const reason = (): ServiceEnd['reason'] => {
     if (State.Error !== '') return 'failure';
     if (State.Status === 'created') return 'unknown';
     if (State.Status !== 'restarting') {
       // With these policies, Docker leaves a container down only on request.
-      if (requestedAt !== undefined || ['always', 'unless-stopped'].includes(HostConfig.RestartPolicy?.Name ?? ''))
-        return 'request';
+      if (requestedAt !== undefined || restartsAfterAnyExit(container)) return 'request';
       if (!hasExit && !State.OOMKilled && CODES_OF_A_STOP.includes(State.ExitCode)) return 'unknown';
     }
     return State.ExitCode === 0 ? 'exit' : 'failure';

@@ -100,6 +100,11 @@ export class EventMemory {
     }
   }
 
+  /** Makes an exit count as requested although Docker has no event for that. */
+  noteStop(id: string, at: number): void {
+    this.note([{ id, names: [], action: 'stop', at, signal: 0, exitCode: 0 }]);
+  }
+
   keepOnly(ids: ReadonlySet<string>): void {
     for (const id of this.#kept.keys()) if (!ids.has(id)) this.#kept.delete(id);
   }

@@ -3,7 +3,7 @@
 import { backOffMs } from '@reknit/base';
 import { batched } from './batch.js';
 import { KILLED_CODE, wasKilledForMemory } from './container-memory.js';
-import { ContainerRestart, gapOf, order } from './container-restart.js';
+import { ContainerRestart, whyLeftRunning } from './container-restart.js';
 import {
   byName,
   type Container,
@@ -16,7 +16,7 @@ import {
   stateOf,
 } from './container-state.js';
 import { ContainerUsers } from './container-user.js';
-import { DockerApi } from './docker-api.js';
+import { complaintIn, DockerApi } from './docker-api.js';
 import {
   type DockerEvent,
   EventMemory,
@@ -28,6 +28,7 @@ import {
 } from './docker-events.js';
 import { cursorAt, logReader, logsPath } from './docker-logs.js';
 import { asOwnerError, Followers, RETRY } from './followers.js';
+import { LentPolicies, type LoanFile } from './lent-policies.js';
 import { lineCutter } from './lines.js';
 import type {
   Lack,
@@ -36,7 +37,6 @@ import type {
   OutputRange,
   Owner,
   OwnerOutcome,
-  RestartManner,
   ServiceDeclaration,
   ServiceFollower,
   ServiceState,
@@ -77,6 +77,7 @@ export class DockerOwner implements Owner {
   readonly #api: DockerApi;
   readonly #followers: Followers;
   readonly #users: ContainerUsers;
+  readonly #loans: LentPolicies;
   readonly #events: EventMemory = new EventMemory();
   readonly #taps: Map<string, Tap> = new Map();
   /** The restarts under way, by the id of the container. Their events look like a crash or a requested stop. */
@@ -87,10 +88,11 @@ export class DockerOwner implements Owner {
   /** The questions to the journal about the exits so far. */
   #explaining: Promise<unknown> = Promise.resolve();
 
-  constructor(env: Environment) {
+  constructor(env: Environment, loanFile?: LoanFile) {
     this.#env = env;
     this.#api = new DockerApi(env);
     this.#users = new ContainerUsers(this.#api);
+    this.#loans = new LentPolicies(this.#api, loanFile);
     this.#followers = new Followers({ owner: this, onDemand: () => this.#meetDemand() });
   }
 
@@ -106,8 +108,7 @@ export class DockerOwner implements Owner {
   async declaration(name: string): Promise<ServiceDeclaration | undefined> {
     const { container } = await this.#read(name);
     const account = container && (await this.#users.accountOf(container));
-    const restartGap = container && gapOf(container, this.#events.sinceStart(container));
-    return container && { ...declarationOf(name, container), ...(account && { account }), ...(restartGap && { restartGap }) };
+    return container && { ...declarationOf(name, container), ...(account && { account }) };
   }
 
   async output(name: string, { after, linesMax }: OutputRange): Promise<readonly OutputLine[]> {
@@ -135,20 +136,23 @@ export class DockerOwner implements Owner {
     return this.#followers.addOfList(onChange);
   }
 
-  async restart(name: string, invocation: string, manner: RestartManner = 'orderly'): Promise<OwnerOutcome> {
+  async restart(name: string, invocation: string): Promise<OwnerOutcome> {
     const readAt = Date.now();
     const { state, container } = await this.#read(name);
     const refusal = refuseRestart(state, invocation);
     if (refusal !== undefined || container === undefined) return refusal!;
-    if (container.HostConfig.AutoRemove === true)
-      return { kind: 'failed', detail: `${name} was started with --rm, so Docker would remove it at its exit` };
-    const restart = new ContainerRestart({ api: this.#api, name, container, readAt, manner });
+    const obstacle = whyLeftRunning(container, this.#events.sinceStart(container));
+    if (obstacle !== undefined) return { kind: 'failed', detail: `it is left running, because ${obstacle}` };
+    const onLeftDown = (): void => this.#events.noteStop(container.Id, readAt);
+    const restart = new ContainerRestart({ api: this.#api, name, container, readAt, onLeftDown });
     const unfollow = this.follow(name, { onState: () => undefined, onEvent: () => restart.wake() });
-    this.#restarting.set(container.Id, restart);
-    // Docker has no event for a signal that does not pass through it.
-    this.#followers.tellEvent({ name, kind: 'stop-request', at: Date.now() });
     try {
-      return await restart.run();
+      return await this.#loans.during(container.Id, () => {
+        this.#restarting.set(container.Id, restart);
+        // Docker has no event for a signal that does not pass through it.
+        this.#followers.tellEvent({ name, kind: 'stop-request', at: Date.now() });
+        return restart.run();
+      });
     } finally {
       unfollow();
       this.#restarting.delete(container.Id);
@@ -158,7 +162,12 @@ export class DockerOwner implements Owner {
 
   async start(name: string): Promise<OwnerOutcome> {
     const { state, container } = await this.#read(name);
-    return refuseStart(state) ?? order(this.#api, container!, 'start');
+    const refusal = refuseStart(state);
+    if (refusal !== undefined) return refusal;
+    const answer = await this.#api.ask('POST', `/containers/${container!.Id}/start`, 0);
+    if (answer.status < 400) return { kind: 'done' };
+    // With these, the container has been removed, or is being removed.
+    return { kind: [404, 409].includes(answer.status) ? 'skipped' : 'failed', detail: complaintIn(answer) };
   }
 
   async serviceOf(pid: number): Promise<string | undefined> {
@@ -181,6 +190,7 @@ export class DockerOwner implements Owner {
 
   close(): void {
     for (const restart of this.#restarting.values()) restart.abandon();
+    this.#loans.close();
     this.#followers.close();
     this.#meetDemand();
   }

@@ -78,18 +78,6 @@ export interface ServicePort {
   readonly published?: { readonly host: string; readonly port: number };
 }
 
-/**
- * Why a restart has a moment in which the owner would accept a stop and forget it.
- * - `no-policy`: the container has no restart policy, or has used up its retries.
- * - `unless-killed`: its policy is `on-failure`, which covers only a restart that may kill it.
- * - `policy-suspended`: `docker kill` has sent it a signal since its start.
- * - `no-rights`: this process may not signal it.
- */
-export type RestartGap = 'no-policy' | 'unless-killed' | 'policy-suspended' | 'no-rights';
-
-/** `may-kill` is for a service that no longer answers. It loses its grace only where that closes a `RestartGap`. */
-export type RestartManner = 'orderly' | 'may-kill';
-
 export interface ServiceAccount {
   readonly uid: number;
   readonly gid?: number | undefined;
@@ -132,8 +120,6 @@ export interface ServiceDeclaration {
   readonly instances: readonly string[];
   /** True if the owner starts it again after a failure. */
   readonly isRestartedByOwner: boolean;
-  /** It has a meaning only while the service runs. A unit never has one. */
-  readonly restartGap?: RestartGap;
   readonly hasHealthCheck: boolean;
   /** True if its unit file was edited after systemd had read it. */
   readonly hasUnloadedEdits: boolean;
@@ -224,7 +210,7 @@ export interface Owner {
   /** Calls back when `list` may have a new answer, until the returned function is called. */
   followList(onChange: () => void): () => void;
   /** Restarts it only if this invocation still runs and has no job. It resolves when the owner has finished, or somebody has asked for a stop. */
-  restart(name: string, invocation: string, manner?: RestartManner): Promise<OwnerOutcome>;
+  restart(name: string, invocation: string): Promise<OwnerOutcome>;
   /** Starts it only if it is down, has no job, and was not stopped on request. It clears systemd's start limit. */
   start(name: string): Promise<OwnerOutcome>;
   /** Returns the name of the service that a process belongs to. */

@@ -145,7 +145,7 @@ export interface Order {
   readonly expiresAt: number;
   /** The process that the order is about. It must not be carried out on another one. */
   readonly process: ProcessIdentity | undefined;
-  /** For `restart`: the process no longer answers, so it may be killed without its grace. */
+  /** For `restart`: the process no longer answers, so its restart puts no service at risk. */
   readonly isSilent?: boolean;
   /** An operator has asked to discard the data. The possible loss was checked then, or is accepted. */
   readonly isRequested?: boolean;

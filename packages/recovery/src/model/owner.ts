@@ -15,12 +15,6 @@ import type { Mender } from './incident.js';
  */
 export type OwnerState = 'running' | 'pending' | 'stopped' | 'finished' | 'failed' | 'missing' | 'unknown';
 
-/** Why a restart must be approved in every mode, while the service still answers and after it has ceased to. */
-export interface RestartRisks {
-  readonly serving?: Said | undefined;
-  readonly silent?: Said | undefined;
-}
-
 export interface OwnerReport {
   /** It rises with each change. */
   readonly version: number;
@@ -32,8 +26,9 @@ export interface OwnerReport {
   readonly main?: ProcessIdentity | undefined;
   /** The owner has been at it for longer than its own time limit. */
   readonly isOverdue?: boolean;
-  readonly risks?: RestartRisks;
-  /** The owner may not complete a restart if the agent exits in the middle of it. */
+  /** Why a restart must be approved in every mode while the service still answers. */
+  readonly risk?: Said | undefined;
+  /** The agent ends the process, and the owner starts the next one. So a restart may leave it down. */
   readonly restartsInSteps?: boolean;
   /** It has a probe, or a health check of its owner. */
   readonly isProbed: boolean;

@@ -219,7 +219,7 @@ function owner(action: Intent, { view: { owner: report } }: WhyNotQuestion): rea
 /** A stop of a failed service may have left no trace. */
 function riskOf(action: Intent, { owner: report, condition }: HostView): Said | undefined {
   if (action !== 'restart' || report === undefined) return undefined;
-  return report.state === 'failed' ? report.reason : condition === 'down' ? undefined : report.risks?.[condition];
+  return report.state === 'failed' ? report.reason : condition === 'serving' ? report.risk : undefined;
 }
 
 function place(action: Intent, question: WhyNotQuestion): readonly Reason[] {

@@ -44,7 +44,7 @@ export function follow(step: Step): void {
   const wasRemoved = report.state === 'missing' && (boot !== undefined || exits.length > 0);
   const isStopped = report.state === 'stopped' || report.state === 'finished' || wasRemoved;
   if (!isStopped) return stayDown(step, 'held', report);
-  if (!wasRemoved && report.restartsInSteps === true && wasLeftDown(step)) return starts.halt(step, halt ?? leftDown(step));
+  if (!wasRemoved && report.restartsInSteps === true && wasLeftDown(step)) return starts.halt(step, halt ?? interrupted(step));
   record.expire(step, report.reason);
   if (halt !== undefined) step.journal({ kind: 'halt', subject: step.subject, halt: null });
   stayDown(step, report.state === 'finished' ? 'finished' : 'parked', report);
@@ -56,9 +56,13 @@ function wasLeftDown({ state, open, memory: { halt } }: Step): boolean {
   return state.kind === 'looking' && open !== undefined && underWay(open)?.action === 'restart';
 }
 
+function interrupted(step: Step): Halt {
+  record.endRun(step, 'interrupted', 'the agent exited before it was done');
+  return leftDown(step);
+}
+
 function leftDown(step: Step): Halt {
   const { text, ...coded } = say('owner.interrupted', { command: step.view.owner()!.next });
-  record.endRun(step, 'interrupted', 'the agent exited before it was done');
   return { at: step.now, reason: text, ...coded };
 }
 
@@ -155,5 +159,8 @@ export function restarted(step: Step, run: StepRun, outcome: ActOutcome): void {
   // A restart that is done ends the present invocation, whose notice is on its way.
   if (process !== undefined) return outcome.kind === 'done' ? undefined : acted(step, run, outcome);
   if (outcome.kind !== 'done') record.endRun(step, outcome.kind === 'busy' ? 'interrupted' : 'failed', outcome.detail);
-  follow(step);
+  const { state, restartsInSteps = false } = step.view.owner()!;
+  // The owner takes the end of its process for a requested stop.
+  if (outcome.kind === 'failed' && restartsInSteps && state === 'stopped') starts.halt(step, leftDown(step));
+  else follow(step);
 }
