@@ -46,6 +46,12 @@ describe.concurrent('the adapter for Docker', () => {
     expect(await settingsAtDocker(name)).toBe(settings);
   });
 
+  it('restarts a container that was stopped and started before', async () => {
+    await create('used', '--restart no');
+    await machine.run('docker stop used; docker start used');
+    expect(await root.restart('used', (await root.read('used')).invocation!)).toEqual({ kind: 'done' });
+  });
+
   /** Each of these makes an event, and Docker keeps 256. */
   const FORGET = `for at in {1..260}; do curl -fs -X POST --unix-socket /run/docker.sock 'http://docker/images/app/tag?repo=app'; done`;
 

@@ -81,8 +81,12 @@ sleep ${delayS}; ${stop}; cp /srv/${name}.starts /srv/${name}.stopped`);
     expect(await machine.run(running)).toBe('');
     // None has run even for a moment after its stop had returned.
     await machine.run(`for file in /srv/${kind}*.starts; do cmp $file \${file%.starts}.stopped; done`);
-    const reasons = (await watched.conditions()).filter(({ id }) => id.startsWith('component/')).map(({ reason }) => reason);
-    expect(reasons).toEqual(Array(RACES).fill(expect.stringMatching(/stopped/)));
+    const components = (await watched.conditions()).filter(({ id }) => id.startsWith('component/'));
+    expect(components).toHaveLength(RACES);
+    for (const { id, reason } of components) {
+      const story = await machine.run(`grep -F '"${id.split('/')[1]}-1: ' /root/${kind}/.reknit/agent/agent.log | cut -c-300`);
+      expect(reason, story).toMatch(/stopped/);
+    }
     const starts = (await machine.run(`for at in {0..${RACES - 1}}; do wc -l </srv/${kind}$at.starts; done`)).split('\n');
     const outcomesBy = (key: 'fault' | 'after'): readonly string[] => races.map((race, at) => `${race[key]} ${starts[at]}`);
     console.info(kind, outcomesBy('after').toSorted().join());

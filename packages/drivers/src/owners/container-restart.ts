@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { attempt, parseJson } from '@reknit/base';
 import { type Container, pidOf, type SinceStart, stopTimeoutMsOf } from './container-state.js';
 import type { DockerApi } from './docker-api.js';
-import { isRequest, pastEvents, stopSignalOf } from './docker-events.js';
+import { isRequest, LATE_EVENT_MS, pastEvents, stopSignalOf } from './docker-events.js';
 import type { OwnerOutcome } from './owner.js';
 import { skipped, stoppedMeanwhile } from './preconditions.js';
 
@@ -19,8 +19,6 @@ const { SIGKILL } = constants.signals;
 const OVERDUE_MS = 90_000;
 /** Events wake the restart. This covers a stream of events that has broken. */
 const LOOK_EVERY_MS = 1000;
-/** The event of a stop can come after the exit that it has made final. */
-const LATE_EVENT_MS = 2000;
 const NOT_STARTED = 'Docker has not started it again';
 
 /** Returns false if the process is not on this machine, or belongs to another user. */

@@ -35,6 +35,8 @@ const { SIGINT, SIGQUIT, SIGKILL, SIGTERM } = constants.signals;
 /** A container is signalled only a few times between two starts, unless somebody reloads it that way. */
 const KEPT_EVENTS_MAX = 16;
 const DOCKER_KEEPS = 256;
+/** The event of a stop can come this much later than its effects. */
+export const LATE_EVENT_MS = 2000;
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(3);
 

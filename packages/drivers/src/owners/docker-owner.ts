@@ -1,6 +1,7 @@
 // Docker as the owner of containers. One stream of events tells which containers have changed, and only those are inspected. Docker
 // has no shared stream of output, so each container whose output is followed has an idle connection of its own.
-import { backOffMs } from '@reknit/base';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { backOffMs, messageOf } from '@reknit/base';
 import { batched } from './batch.js';
 import { KILLED_CODE, wasKilledForMemory } from './container-memory.js';
 import { ContainerRestart, whyLeftRunning } from './container-restart.js';
@@ -22,6 +23,7 @@ import {
   EventMemory,
   eventsPath,
   exitsSince,
+  LATE_EVENT_MS,
   parseEvents,
   pastEvents,
   serviceEventOf,
@@ -142,7 +144,7 @@ export class DockerOwner implements Owner {
     const refusal = refuseRestart(state, invocation);
     if (refusal !== undefined || container === undefined) return refusal!;
     const obstacle = whyLeftRunning(container, this.#events.sinceStart(container));
-    if (obstacle !== undefined) return { kind: 'failed', detail: `it is left running, because ${obstacle}` };
+    if (obstacle !== undefined) return await this.#leaveRunning(name, invocation, obstacle);
     const onLeftDown = (): void => this.#events.noteStop(container.Id, readAt);
     const restart = new ContainerRestart({ api: this.#api, name, container, readAt, onLeftDown });
     const unfollow = this.follow(name, { onState: () => undefined, onEvent: () => restart.wake() });
@@ -153,6 +155,9 @@ export class DockerOwner implements Owner {
         this.#followers.tellEvent({ name, kind: 'stop-request', at: Date.now() });
         return restart.run();
       });
+    } catch (error) {
+      if (this.#restarting.has(container.Id)) throw error;
+      return await this.#leaveRunning(name, invocation, messageOf(error));
     } finally {
       unfollow();
       this.#restarting.delete(container.Id);
@@ -193,6 +198,13 @@ export class DockerOwner implements Owner {
     this.#loans.close();
     this.#followers.close();
     this.#meetDemand();
+  }
+
+  /** A stop that has just begun looks like an obstacle too, until its event has come. */
+  async #leaveRunning(name: string, invocation: string, obstacle: string): Promise<OwnerOutcome> {
+    await sleep(LATE_EVENT_MS);
+    const refusal = refuseRestart(await this.read(name), invocation);
+    return refusal ?? { kind: 'failed', detail: `it is left running, because ${obstacle}` };
   }
 
   async #summaries(): Promise<readonly Summary[]> {

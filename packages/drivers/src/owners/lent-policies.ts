@@ -64,7 +64,7 @@ export class LentPolicies {
     try {
       this.#save();
     } catch (error) {
-      throw new Error(`it is left running, because its restart policy cannot be written down: ${messageOf(error)}`);
+      throw new Error(`its restart policy cannot be written down: ${messageOf(error)}`);
     }
     await this.#set(id, LENT);
   }
