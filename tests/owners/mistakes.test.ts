@@ -66,6 +66,16 @@ it('reports an enabled unit after reset-failed or a stray kill, but not after a 
   expect([found.done, found.stopped]).toEqual([undefined, undefined]);
 });
 
+it('does not say that a server has finished at its start if it ran until its own stop command', async () => {
+  await until(`[ $(ps -o etimes= $(systemctl show -P MainPID postgresql@15-main)) -gt 12 ]`);
+  await machine.run('cd /; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D /var/lib/postgresql/15/main');
+  await until('systemctl is-failed postgresql@15-main');
+  const found = await look();
+  await machine.run('systemctl start postgresql@15-main');
+  expect(found['postgresql@15-main']).toMatch(/^down: it exited cleanly by itself/);
+  expect(found['postgresql@15-main']).not.toContain('at its start');
+});
+
 it('takes the names that systemd and Docker use, and claims no answer that it has not asked for', async () => {
   await machine.run('reknit watch -d || true');
   const id = await machine.run('docker ps -qf name=shop_web');
@@ -156,6 +166,18 @@ describe('a declared nginx', () => {
     await machine.run('rm /etc/nginx/conf.d/typo.conf; systemctl restart nginx');
     expect(text).toContain('this began after the change of /etc/nginx/conf.d/typo.conf');
   });
+});
+
+it('does not call it a crash if systemd starts a unit again at once after its own stop command', async () => {
+  const cache = new Deployment(machine, '/root/cache');
+  await machine.run('systemctl start redis-server');
+  await cache.declare({ redis: { unit: 'redis-server' } });
+  await cache.reknit('up -d -f reknit.yaml');
+  await cache.shows('redis', { state: 'ok' });
+  await machine.run('redis-cli shutdown');
+  await vi.waitFor(async () => expect(await cache.reknit('incidents')).toMatch(/redis-1 +clean-exit +resolved/), SOON);
+  expect(await cache.pagesAbout('redis')).toBe('');
+  await cache.reknit('down');
 });
 
 it('follows a failure from a unit through a published port and a container to another unit', async () => {

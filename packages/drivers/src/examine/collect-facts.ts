@@ -109,7 +109,7 @@ export class FactCollection {
       startedAt: this.run.startedAt,
       wellUntil: this.#state() === 'well' ? this.run.well?.to : recorder.wellUntil,
       earlier: recorder.standing === 'none' ? undefined : recorder.standing,
-      failedAtStart: !hasServed(this.run),
+      failedAtStart: !hasServed(this.run) && !(exit?.code === 0 && view.owned?.hasRunUnseen === true),
       history: recorder.historyUntilNow(this.#pids, this.#probe),
       ...{ errors: [], disks: [], paths: [], takenPorts: [], peers: [], dependencies: [], setVariables: [], changes: [] },
     };

@@ -25,6 +25,8 @@ export interface OwnedView {
   readonly network: OwnNetwork | undefined;
   /** It is present if this machine's accounts do not tell its user. */
   readonly account?: { readonly uid: number; readonly gid?: number | undefined } | undefined;
+  /** By its owner's records, it had run for a while before an exit that came before the first look. */
+  readonly hasRunUnseen?: boolean;
   /** Returns the mounts that it sees. */
   mounts(): readonly Mount[];
   /** The restarts and the new containers that others have asked its owner for. */

@@ -62,7 +62,7 @@ export class Invocations {
   }
 
   noteEvent(event: ServiceEvent): void {
-    if (event.kind !== 'change') this.#events = [...this.#events.slice(-8 * UNWATCHED_MAX), event];
+    if (event.kind !== 'change' || event.isSuccess) this.#events = [...this.#events.slice(-8 * UNWATCHED_MAX), event];
   }
 
   noteState(state: ServiceState): void {
@@ -166,7 +166,8 @@ export class Invocations {
     const [exit] = this.#exitsAfter(living.after ?? 0);
     const had = (kind: ServiceEvent['kind']): boolean => this.#events.some((each) => each.kind === kind);
     const isRequested = had('stop-request') || (exit === undefined && restarts <= living.restarts);
-    const status = this.exitOf(exit?.exit, had('out-of-memory'));
+    const isClean = !isRequested && !had('failure') && this.#events.some(({ isSuccess }) => isSuccess);
+    const status = this.exitOf(exit?.exit, had('out-of-memory')) ?? (isClean ? { isClean } : undefined);
     return { at: exit?.at ?? since ?? this.#options.now(), exit: status, isRequested };
   }
 }

@@ -215,6 +215,7 @@ export class OwnedService {
       owned: {
         network: isApart ? networkOf(this.#followed, declaration, pid) : undefined,
         account: declaration?.account,
+        hasRunUnseen: this.#hasRunUnseen,
         mounts: () => this.#readMounts(pid),
         changes: this.#changes.recent,
         healthCheck: declaration?.hasHealthCheck ? () => this.health.asked(this.#options.stamp()) : undefined,
@@ -235,6 +236,12 @@ export class OwnedService {
 
   get #hasProbe(): boolean {
     return this.#options.managed().instance.detect.some(({ kind }) => kind === 'probe');
+  }
+
+  /** An invocation that was found after its end is dated by that end. */
+  get #hasRunUnseen(): boolean {
+    const { since = 0, end } = this.watched ?? {};
+    return since - (end?.startedAt ?? since) > LASTING_MS;
   }
 
   get #isSilent(): boolean {

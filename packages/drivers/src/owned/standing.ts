@@ -72,9 +72,9 @@ function judge({ kind, name }: ServiceName, state: ServiceState, invocations: In
   if (end?.reason === 'unknown') return ['stopped', say('owner.not-running', { owner })];
   if (end === undefined || !invocations.isFailure(end, phase)) return ['finished', say('owner.finished')];
   const status = invocations.exitOf(end.exit, end.isOutOfMemory);
-  if (end.reason === 'exit' && status?.code === 0 && !end.isOutOfMemory)
-    return ['failed', say('owner.exited-cleanly', { owner })];
   const isPlain = end.detail === undefined || ['exit-code', 'signal', 'oom-kill'].includes(end.detail);
+  // The unit counts as failed if its own stop command then finds nothing to stop, as that of PostgreSQL does.
+  if (isPlain && status?.code === 0 && !end.isOutOfMemory) return ['failed', say('owner.exited-cleanly', { owner })];
   const exit = isPlain ? sayExit(status) : status === undefined ? end.detail : `${sayExit(status).text} (${end.detail})`;
   return ['failed', say('owner.failed', { owner, exit })];
 }

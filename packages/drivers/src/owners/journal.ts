@@ -25,6 +25,7 @@ const FROM_SYSTEMD = '_PID=1';
 // These ids are those of systemd's message catalogue.
 const PROCESS_EXITED = '98e322203f7a4ed290d09fe03c09fe15';
 const STOP_DONE = '9d1aaa27d60140bd96365438aad20286';
+const SUCCEEDED = '7ad2d189f7e94e70a38c781354912448';
 const START_FAILED = 'be02cf6855d2428ba40df7e9d022f03d';
 const RESTART_SCHEDULED = '5eb03494b6584870a536b337290809b3';
 const RESTARTS_MAX = 1000;
@@ -52,6 +53,7 @@ function eventOf(fields: Fields, at: number): Omit<ServiceEvent, 'name'> {
     };
   // systemd also says "Stopped" in the middle of each of its own restarts.
   if (id === STOP_DONE) return { kind: fields.JOB_TYPE === 'stop' ? 'stop' : 'change', at };
+  if (id === SUCCEEDED) return { kind: 'change', at, isSuccess: true };
   return { kind: KINDS[id] ?? 'change', at };
 }
 

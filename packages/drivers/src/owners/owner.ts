@@ -156,6 +156,8 @@ export interface ServiceEvent {
   /** In milliseconds since 1970. */
   readonly at: number;
   readonly exit?: ServiceExit;
+  /** Marks the `change` with which systemd says that a unit has ended with success. It reports no `exit` then. */
+  readonly isSuccess?: true;
 }
 
 export interface ServiceFollower {

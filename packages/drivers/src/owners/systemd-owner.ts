@@ -26,6 +26,8 @@ import { jobsIn, phaseIn, phaseOf, STATE_PROPERTIES, stateOf } from './unit-stat
 const INVOCATIONS = '/run/systemd/units';
 const GLANCE_MS = 2000;
 const SWEEP_MS = 30_000;
+/** journald wakes its readers only every 250 ms. */
+const JOURNAL_LAG_MS = 500;
 
 interface Following {
   readonly journal: JournalFollower;
@@ -242,7 +244,7 @@ export class SystemdOwner implements Owner {
       if (job !== undefined || phase === 'stopping') this.#followers.refresh([name]);
     // A service may hand over to a new main process without a word, as nginx does when it upgrades itself.
     for (const [name, pid] of this.#seenPids)
-      if (!existsSync(`/proc/${pid}`) && this.#seenPids.delete(name)) this.#followers.refresh([name]);
+      if (!existsSync(`/proc/${pid}`) && this.#seenPids.delete(name)) this.#refreshAfterJournal([name]);
     const changedAt = attempt(() => statSync(INVOCATIONS).mtimeMs);
     if (
       following.isSweeping ||
@@ -253,6 +255,12 @@ export class SystemdOwner implements Owner {
     void this.#sweep(following)
       .catch(() => this.#followers.refresh(this.#followers.names))
       .finally(() => Object.assign(following, { isSweeping: false }));
+  }
+
+  /** Only the journal tells how an invocation has ended once the next one runs, so its events should come before that state. */
+  #refreshAfterJournal(names: readonly string[]): void {
+    if (this.#following?.hasJournal !== true) this.#followers.refresh(names);
+    else if (names.length > 0) setTimeout(() => this.#followers.refresh(names), JOURNAL_LAG_MS).unref();
   }
 
   async #sweep(following: Following): Promise<void> {
@@ -273,7 +281,7 @@ export class SystemdOwner implements Owner {
       if (state.pid !== undefined && !existsSync(`/proc/${state.pid}`)) return true;
       return (phases.get(unit) ?? state.phase) !== state.phase || (invocationOf(unit) ?? state.invocation) !== state.invocation;
     };
-    this.#followers.refresh(this.#followers.names.filter(mayHaveChanged));
+    this.#refreshAfterJournal(this.#followers.names.filter(mayHaveChanged));
     if (String([...marks]) !== String([...(before ?? [])])) this.#followers.tellListChange();
   }
 }

@@ -29,6 +29,8 @@ export interface ExitStatus {
   readonly signal?: string;
   /** The kernel killed it, or the program behind its wrapper, for lack of memory. */
   readonly oomKilled?: true;
+  /** Its owner has counted the exit as a success, and has kept neither code nor signal. */
+  readonly isClean?: true;
 }
 
 /** How a process's main thread has spent its time, in ms since its start. */
@@ -258,7 +260,7 @@ export const sayExit = (exit: ExitStatus | undefined): Message => {
   if (exit?.oomKilled === true) return say('exit.out-of-memory');
   if (exit?.signal !== undefined) return say('exit.signal', { signal: exit.signal });
   if (exit?.code !== undefined) return say('exit.code', { code: exit.code });
-  return say('exit.unknown');
+  return say(exit?.isClean ? 'exit.clean' : 'exit.unknown');
 };
 
 /** These signals ask a process to shut down, while others report or cause its failure. */

@@ -24,6 +24,7 @@ export const DETAILS = {
   'detected.silence': 'not heard for {ms} ms',
   'detected.suspicion': '{symptom}{phi}, process {pid} lives',
   'detected.unheard': 'its peers do not hear it',
+  'exit.clean': 'a clean exit',
   'exit.code': 'exit code {code}',
   'exit.out-of-memory': 'killed by the kernel: out of memory',
   'exit.signal': 'ended by {signal}',

@@ -23,6 +23,7 @@ export const DETAILS = {
   'detected.silence': '已 {ms} 毫秒没有应答',
   'detected.suspicion': '{symptom}{phi}，进程 {pid} 仍在运行',
   'detected.unheard': '其他成员收不到它的消息',
+  'exit.clean': '正常退出',
   'exit.code': '退出码 {code}',
   'exit.out-of-memory': '内存不足，被内核终止',
   'exit.signal': '被 {signal} 终止',

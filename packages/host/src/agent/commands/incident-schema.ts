@@ -69,6 +69,7 @@ const EXIT = v.object({
   code: v.optional(integer()),
   signal: v.optional(text()),
   oomKilled: mark('the kernel killed it for lack of memory'),
+  isClean: mark('its owner has counted the exit as a success, and has kept neither code nor signal'),
 });
 
 export const INCIDENT = objectOf<Incident>()({

@@ -75,10 +75,11 @@ export const ORDERLY_EXIT: EvidenceRule = {
 export const EXITED_CLEANLY: EvidenceRule = {
   id: 'exited-cleanly',
   from: 'exit status',
-  means: 'systemd or Docker runs it, and it has exited with code 0',
+  means: 'systemd or Docker runs it, and it has exited with success',
   weight: 6,
   ...worded((f) => {
-    const isClean = f.isOwned === true && f.processState === 'gone' && f.exit?.code === 0 && f.exit.oomKilled !== true;
+    const isSuccess = f.exit?.isClean ?? (f.exit?.code === 0 && f.exit.oomKilled !== true);
+    const isClean = f.isOwned === true && f.processState === 'gone' && isSuccess;
     return isClean && repeatedExitCount(f) < LOOP_EXITS ? sayExit(f.exit) : undefined;
   }),
 };
