@@ -50,7 +50,7 @@ export class Deployment {
     return JSON.parse(await this.reknit('status --json')).conditions;
   }
 
-  async shows(name: string, wanted: Partial<Record<keyof Condition, unknown>>): Promise<void> {
+  async shows(name: string, wanted: Partial<Record<keyof Condition | 'rootCause', unknown>>): Promise<void> {
     const find = async (): Promise<unknown> => (await this.conditions()).find(({ id }) => id === `component/${name}`);
     await vi.waitFor(async () => expect(await find()).toMatchObject(wanted), SOON);
   }

@@ -177,6 +177,27 @@ describe.concurrent('an agent that repairs a container', () => {
   });
 });
 
+it.each([
+  ['its reader', 'journalctl'],
+  ['journald', 'systemd-journal'],
+])('names the cause of a failed unit whose last lines %s has held back', async (_, program) => {
+  const name = `late-${program.slice(-3)}`;
+  const watched = new Deployment(machine, `/root/${name}`);
+  await watched.create('unit', name);
+  await watched.declare({ [name]: { unit: name } });
+  await watched.reknit('up -f reknit.yaml --detach');
+  await watched.shows(name, { state: 'ok' });
+  await machine.run(`kill -STOP $(pgrep -x ${program}); touch /srv/${name}.broken`);
+  try {
+    await watched.tell(name, 'crash');
+    await vi.waitFor(async () => expect(await watched.pagesAbout(name)).toContain('does not start it again'), SOON);
+  } finally {
+    await machine.run(`kill -CONT $(pgrep -x ${program})`);
+  }
+  await watched.shows(name, { rootCause: { name: 'missing-file' } });
+  await watched.reknit('down');
+});
+
 describe('the status', () => {
   let watched: Deployment;
   const names = KINDS.flatMap((kind) =>

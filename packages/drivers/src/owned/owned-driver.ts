@@ -184,9 +184,13 @@ export class OwnedDriver extends ProcessDriver {
       service.living === undefined || request.exit !== undefined
         ? super.examine(subject, request)
         : service.refresh().then(() => examiner.examine(subject, request));
-    return examined?.then((found) =>
-      found.rootCause === undefined ? found : { ...found, rootCause: withOwnerAdvice(found.rootCause, service.service.kind) },
-    );
+    // The engine repeats a partial examination.
+    const lack = service.awaitsOutput && { isPartial: true as const };
+    return examined?.then(({ rootCause, ...found }) => ({
+      ...found,
+      ...lack,
+      ...(rootCause && { rootCause: withOwnerAdvice(rootCause, service.service.kind) }),
+    }));
   }
 
   override fence(subject: string, process: ProcessIdentity, withinMs: Millis): Promise<FenceOutcome> {

@@ -6,7 +6,7 @@ import type { ActOutcome, Order, OwnerReport, ProcessEnd, TailPosition } from '@
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
 import { type Mount, readMounts } from '../examine/mounts.js';
 import type { SubjectView } from '../examine/subject-view.js';
-import { type Owner, OwnerError, type ServiceDeclaration, type ServiceState } from '../owners/owner.js';
+import { type Owner, OwnerError, type ServiceDeclaration, type ServiceEvent, type ServiceState } from '../owners/owner.js';
 import { logFilesOf, pidsOf } from '../owners/service-processes.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { HealthCheck } from './health-check.js';
@@ -68,6 +68,8 @@ export class OwnedService {
   #main: ProcessIdentity | undefined;
   #mounts: readonly Mount[] | undefined;
   #risk: Said | undefined;
+  /** The output of every invocation that has ended by this time is in the copy. */
+  #heardUntil = 0;
   #findLogsAt = 0;
   #version = 0;
   #onChange: (() => void) | undefined;
@@ -120,6 +122,12 @@ export class OwnedService {
   get hasUnknownSecrets(): boolean {
     // Nothing can be quoted of a service that was never seen to run, such as one with a mistyped name.
     return this.#invocations.latest !== undefined && this.#options.secrets.areUnknown;
+  }
+
+  /** It has ended, and the journal has not come to that yet. Its last lines may still be on their way. */
+  get awaitsOutput(): boolean {
+    const { end, since = 0 } = this.#state ?? {};
+    return this.service.kind === 'unit' && end !== undefined && since > this.#heardUntil;
   }
 
   get whyInDoubt(): string | undefined {
@@ -276,6 +284,7 @@ export class OwnedService {
     const { name } = this.#followed;
     let early: Parameters<OutputCopy['add']>[0] | undefined = [];
     const followedAt = this.#now;
+    this.#heardUntil = followedAt;
     this.#queue = this.#options.owner
       .output(name, { linesMax: PAST.lines })
       .catch(() => [])
@@ -285,7 +294,7 @@ export class OwnedService {
       });
     this.#unfollow = this.#options.owner.follow(name, {
       onState: (state) => void this.#receive(state),
-      onEvent: (event) => void this.#inTurn(async () => this.#invocations.noteEvent(event)),
+      onEvent: (event) => void this.#inTurn(async () => this.#noteEvent(event)),
       onOutput: (lines) => (early === undefined ? this.#output.add(lines) : void (early = [...early, ...lines])),
       onUnknown: ({ message }) =>
         void this.#inTurn(async () => {
@@ -320,6 +329,11 @@ export class OwnedService {
       this.health.note(state.health, this.#options.stamp());
       this.#changed();
     });
+  }
+
+  #noteEvent(event: ServiceEvent): void {
+    this.#invocations.noteEvent(event);
+    if (['exit', 'failure', 'stop'].includes(event.kind)) this.#heardUntil = Math.max(this.#heardUntil, event.at);
   }
 
   #noteInvocation(state: ServiceState): void {

@@ -6,7 +6,10 @@ import type { OwnerKind } from '../owners/owner.js';
 type Advice = (kind: OwnerKind) => Message;
 
 const naming =
-  (code: `owner.fix-${'access' | 'leak' | 'limit' | 'restart' | 'variable'}`, settings: Record<OwnerKind, string>): Advice =>
+  (
+    code: `owner.fix-${'access' | 'leak' | 'limit' | 'memory' | 'restart' | 'variable'}`,
+    settings: Record<OwnerKind, string>,
+  ): Advice =>
   (kind) =>
     say(code, { setting: settings[kind] });
 
@@ -16,7 +19,7 @@ const INSTEAD: Readonly<Record<string, Advice>> = {
   'fix.early-exit': naming('owner.fix-restart', { unit: 'Restart=on-failure', container: '--restart on-failure' }),
   'fix.missing-variable': naming('owner.fix-variable', { unit: 'Environment=', container: '--env' }),
   'fix.not-listening': () => say('fix.not-listening.loopback'),
-  'fix.out-of-memory': naming('owner.fix-leak', { unit: 'MemoryMax=', container: '--memory' }),
+  'fix.out-of-memory': naming('owner.fix-memory', { unit: 'MemoryMax=', container: '--memory' }),
   'fix.permission-denied': naming('owner.fix-access', { unit: 'User=', container: '--user' }),
 };
 

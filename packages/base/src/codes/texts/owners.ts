@@ -12,6 +12,7 @@ export const OWNERS = {
   'owner.fix-access': 'give its user access, or change  {setting}',
   'owner.fix-leak': 'look for a leak, or raise its limit, such as  {setting}',
   'owner.fix-limit': 'raise its limit, such as  {setting} , or reduce the load',
+  'owner.fix-memory': 'look for a leak, or raise the heap size of its runtime or  {setting}',
   'owner.fix-restart': 'make it keep running; if it is meant to end, use  {setting}',
   'owner.fix-variable': 'set it, for example with  {setting}',
   'owner.interrupted': 'its restart was not completed, and it is down; start it with  {command}',

@@ -12,6 +12,7 @@ export const OWNERS = {
   'owner.fix-access': '为它的用户授权，或修改  {setting}',
   'owner.fix-leak': '查找泄漏，或提高限制，例如  {setting}',
   'owner.fix-limit': '提高限制，例如  {setting} ，或降低负载',
+  'owner.fix-memory': '查找泄漏，或提高其运行时的堆大小或  {setting}',
   'owner.fix-restart': '让它持续运行；如果它本该结束，请使用  {setting}',
   'owner.fix-variable': '设置它，例如使用  {setting}',
   'owner.interrupted': '它的重启没有完成，它没有运行；请执行 {command}',
