@@ -123,6 +123,8 @@ export const SCENARIOS: readonly Scenario[] = [
     services: { edge: EDGE, api: { on: ['b'], program: flask({}) } },
     root: 'api',
     expected: ['not-listening'],
+    // The edit is the fault, so a first page that names only that is true.
+    links: ['recent-change'],
     inject: 'sed -i s/0.0.0.0/127.0.0.1/ api/settings.py; crash %api.port%',
   },
   {
