@@ -1,10 +1,10 @@
 // Scores the search for root causes on real faults. README.md describes it.
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { type Outcome, runBatch } from './batch.js';
 import type { Fault } from './fault.js';
 import { runHealthy } from './healthy.js';
 import { finishInside, forEachBatch, inBatches, runIsolated } from './isolation.js';
+import { writeRecording } from './recordings.js';
 import { SETS } from './sets.js';
 import { reportScore, type Verdict } from './totals.js';
 
@@ -26,7 +26,6 @@ const { values, positionals } = parseArgs({
 const chosen = Object.entries(SETS).flatMap(([set, faults]) =>
   faults.filter(({ name }) => positionals.length === 0 || positionals.includes(set) || positionals.includes(name)),
 );
-const RECORDINGS = new URL('../../results/causes/', import.meta.url);
 const NAMED_SHARE_MIN = 0.8;
 
 function judge({ name, expected, decoy }: Fault, outcome: Outcome | undefined): Verdict {
@@ -41,10 +40,7 @@ function judge({ name, expected, decoy }: Fault, outcome: Outcome | undefined): 
   if (cause !== undefined && !values.blind && (values.verbose || !isRight))
     for (const line of [cause.summary, ...cause.evidence.map(({ source, text }) => `${source}: ${text}`)])
       console.log(`    ${line}`);
-  if (values.record && facts !== undefined && isRight) {
-    mkdirSync(RECORDINGS, { recursive: true });
-    writeFileSync(new URL(`${name}.json`, RECORDINGS), `${JSON.stringify({ confidence: cause?.confidence, facts })}\n`);
-  }
+  if (values.record && facts !== undefined && isRight) writeRecording('causes', name, { confidence: cause?.confidence, facts });
   return { name, isDecoy: decoy !== undefined, isNamed: isRight, isFalse: wrong.length > 0, misleads, omissions };
 }
 

@@ -1,10 +1,10 @@
 // Scores the tracing of failures through chains of services. ../README.md describes it.
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { RootCause } from '@reknit/recovery';
 import { omissionsIn } from '../base-check.js';
 import { finishInside, forEachBatch, inBatches, runIsolated } from '../isolation.js';
+import { writeRecording } from '../recordings.js';
 import { reportScore, type Verdict } from '../totals.js';
 import { type Outcome, runFleet } from './fleet.js';
 import { momentsIn, replay } from './replay.js';
@@ -12,7 +12,6 @@ import type { Scenario } from './scenario.js';
 import { isFalselyConfirmed, isHarmful, isMisleading, isRight, symptomOf } from './score.js';
 import { loadSets } from './sets.js';
 
-const RECORDINGS = new URL('../../../results/chains/', import.meta.url);
 const ANSWER_WITHIN_MS = 15_000;
 const NAMED_SHARE_MIN = 0.8;
 
@@ -86,12 +85,7 @@ function judge(scenario: Scenario, { answers, pages, baseline }: Outcome): Verdi
 async function record(scenario: Scenario, { recorded }: Outcome): Promise<void> {
   for (const recording of momentsIn(recorded, symptomOf(scenario))) {
     const cause = await replay(recording);
-    if (!isRight(scenario, cause)) continue;
-    mkdirSync(RECORDINGS, { recursive: true });
-    return writeFileSync(
-      new URL(`${scenario.name}.json`, RECORDINGS),
-      `${JSON.stringify({ confidence: cause?.confidence, recording })}\n`,
-    );
+    if (isRight(scenario, cause)) return writeRecording('chains', scenario.name, { confidence: cause?.confidence, recording });
   }
   console.log('    not recorded: its facts alone do not lead to the right answer');
 }
