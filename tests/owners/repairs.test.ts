@@ -61,7 +61,7 @@ describe.concurrent('the adapter for Docker', () => {
       name: 'reloaded',
       options: '--restart always',
       as: 'root',
-      before: `docker kill -s HUP reloaded; ${FORGET}; ! docker events --since 1 --until 0s | grep kill`,
+      before: `docker kill -s HUP reloaded; ${FORGET}; ! docker events --since 1 --until 0s | grep "kill.*name=reloaded"`,
       why: /docker kill has suspended.*docker restart reloaded/,
     },
     { name: 'foreign', options: '--restart always', as: 'user', before: ':', why: /only root.*docker restart foreign/ },
