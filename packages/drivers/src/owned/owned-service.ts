@@ -333,7 +333,8 @@ export class OwnedService {
 
   #noteEvent(event: ServiceEvent): void {
     this.#invocations.noteEvent(event);
-    if (['exit', 'failure', 'stop'].includes(event.kind)) this.#heardUntil = Math.max(this.#heardUntil, event.at);
+    if (event.isSuccess || ['exit', 'failure', 'stop'].includes(event.kind))
+      this.#heardUntil = Math.max(this.#heardUntil, event.at);
   }
 
   #noteInvocation(state: ServiceState): void {
