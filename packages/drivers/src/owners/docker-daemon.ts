@@ -17,14 +17,17 @@ const isActivated = (host: string): boolean => attempt(() => realpathSync(host.r
 /** Throws if Docker's client would undo a stop of the daemon. One that has not run since the boot is meant to be started that way. */
 export function requireNoStop(env: Environment, host: string): void {
   if (!isActivated(host)) return;
-  const args = ['show', '--property=ActiveState,ActiveExitTimestampMonotonic,Job', 'docker.service'];
+  const args = ['show', '--property=ActiveState,ActiveExitTimestampMonotonic,Job', 'docker.service', 'docker.socket'];
   const { stdout, signal } = spawnSync('systemctl', args, {
     env: toolEnvironment(env),
     timeout: BEFORE_START_MS,
     encoding: 'utf8',
   });
   if (signal !== null) throw new Error('systemd does not say whether Docker was stopped; see  systemctl status docker');
-  const unit = parseBlock(stdout ?? '');
+  const [service = '', socket = ''] = (stdout ?? '').split('\n\n');
+  // Otherwise a client starts nothing, and a daemon that was started by hand may listen there.
+  if (textOf(parseBlock(socket), 'ActiveState') !== 'active') return;
+  const unit = parseBlock(service);
   const [state, hasJob] = [textOf(unit, 'ActiveState'), textOf(unit, 'Job') !== ''];
   const hasEnded =
     ['deactivating', 'inactive', 'failed'].includes(state) && Number(textOf(unit, 'ActiveExitTimestampMonotonic')) > 0;
