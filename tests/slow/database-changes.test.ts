@@ -1,6 +1,7 @@
 // Changes of a database end with a write, and rollbacks keep its backup, with production agents in virtual time.
 import { rollBack } from '@reknit/operations/apply';
-import { expect, test } from 'vitest';
+import { failureOfChange } from '@reknit/operations/cluster';
+import { describe, expect, test } from 'vitest';
 import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
 
 const db = (fleet: VirtualFleet, fields: object) => ({ db: { ...fleet.usual.db, ...fields } });
@@ -37,6 +38,30 @@ test.each([{ stop: 'SIGQUIT' }, { hosts: ['a', 'b'] }])(
       { workload: 'postgres' },
     ),
 );
+
+describe.each([
+  ['one host', { hosts: ['a'], store: 'members' }],
+  ['a fleet', {}],
+] as const)('a database that refuses writes on %s', (_, options) => {
+  const afterRefusal = (isNew: boolean, judge: (failure: string | undefined, detail: string) => void) =>
+    inFleet(
+      isNew ? web('v1') : undefined,
+      async (fleet) => {
+        refuseWrites(fleet, 'it has reached maxmemory');
+        await fleet.world.wait(15_000);
+        const result = await fleet.apply(db(fleet, { stop: 'SIGQUIT' }));
+        judge(failureOfChange({ kind: 'apply' }, result), `${result.rollout?.steps?.at(-1)?.detail}`);
+      },
+      { workload: 'postgres', ...options },
+    );
+
+  test('can be changed, and the change says that it still refuses them', () =>
+    afterRefusal(false, (failure, detail) =>
+      expect([failure, detail]).toEqual([undefined, expect.stringMatching(/still refuses writes.*maxmemory/)]),
+    ));
+
+  test('fails the change that adds it', () => afterRefusal(true, (failure) => expect(failure).toContain('maxmemory')));
+});
 
 test('a rollback neither redirects nor ends a backup, and removes no database that has one', () =>
   inFleet(

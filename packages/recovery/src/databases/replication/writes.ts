@@ -5,6 +5,8 @@ import type { RoleReport } from './contract.js';
 export interface Writes {
   readonly dataset?: string | undefined;
   readonly isVerified: boolean;
+  /** The primary serves, and its last write has failed. */
+  readonly isRefused?: boolean | undefined;
   /** It changes with each write that passes. */
   readonly verifiedAt?: Millis | undefined;
   readonly problem?: string | undefined;
@@ -13,6 +15,7 @@ export interface Writes {
 export const writesOf = ({ observation, term, problem }: RoleReport): Writes => ({
   dataset: observation?.dataset,
   isVerified: term?.isVerified === true,
+  isRefused: term?.serves === true ? term.refusesWrites : undefined,
   verifiedAt: term?.verifiedAt,
   problem,
 });

@@ -93,6 +93,8 @@ export interface GoalFacts {
   readonly isInFleet: boolean;
   /** The instances that a rollout of this host alone has yet to restart. */
   readonly outdated: readonly string[];
+  /** The databases whose primary may refuse writes, because the goal is not about that. */
+  readonly mayRefuseWrites?: readonly string[];
   /** Each running member of this host has answered a linearizable read. */
   readonly isStoreServing: boolean;
   /** Returns what a member has said as it refused its last start. */

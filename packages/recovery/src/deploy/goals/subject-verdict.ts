@@ -33,6 +33,8 @@ const START_WITHIN_MS: Millis = 120_000;
 const JOB_WITHIN_MS: Millis = 3_600_000;
 /** Only a new copy of a large database takes longer. */
 const REJOIN_WITHIN_MS: Millis = 600_000;
+/** A new primary may refuse its first writes, until its proxy or a replica has found it. */
+const REFUSAL_LASTS_MS: Millis = 10_000;
 /** The engine's own account of a missed limit comes first, because it knows the cause. */
 const GRACE_MS: Millis = 3000;
 
@@ -142,7 +144,7 @@ function judgeLiving(judged: Judged, incident: Incident | undefined): SubjectVer
 }
 
 /** A database answers while it is still a replica. In a fleet its first write depends on other hosts. */
-function judgeWrites({ own, aim, facts, component }: Judged): SubjectVerdict {
+function judgeWrites({ own, aim, facts, component, readyForMs }: Judged): SubjectVerdict {
   if (component?.replication === undefined || aim.kind === 'start') return REACHED;
   if (aim.kind === 'rejoin')
     return own.state === 'living' && own.joining === undefined && own.writes !== undefined
@@ -152,8 +154,11 @@ function judgeWrites({ own, aim, facts, component }: Judged): SubjectVerdict {
   if (facts.isInFleet || instances.some(({ writes }) => writes?.isVerified === true)) return REACHED;
   const failover = facts.status.open.find(({ subject }) => subject === component.name);
   if (failover?.phase.kind === 'awaiting-approval') return { ...awaitingApproval(failover), standing: 'down' };
-  const problem = own.writes?.problem;
-  return pending(`it takes no writes yet${problem === undefined ? '' : `: ${problem}`}`);
+  const { problem, isRefused } = own.writes ?? {};
+  const why = problem === undefined ? '' : `: ${problem}`;
+  if (isRefused === true && readyForMs >= REFUSAL_LASTS_MS && facts.mayRefuseWrites?.includes(component.name))
+    return { ...REACHED, reason: `it runs, but its database still refuses writes${why}` };
+  return pending(`it takes no writes yet${why}`);
 }
 
 export const awaitingApproval = ({ id }: Incident): SubjectVerdict =>
