@@ -165,7 +165,8 @@ async function lateBeyondMaxLag(site: CopySite): Promise<void> {
 async function serveByHand(site: CopySite, host: Host): Promise<void> {
   const data = dataOf(site, host);
   const pgCtl = site.kind === 'postgres' ? pgCtlOf(site, host) : undefined;
-  await Promise.all(HOSTS.map((each) => reknit(site, each, 'down')));
+  // A primary that stops first hands its role over, perhaps to this host.
+  for (const hosts of [replicasOf(site), [site.primary]]) await Promise.all(hosts.map((each) => reknit(site, each, 'down')));
   await site.machines.powerOff(HOSTS);
   if (pgCtl !== undefined) {
     rmSync(join(data, 'standby.signal'));

@@ -93,8 +93,10 @@ export async function testSideBySide(commit: string): Promise<void> {
       // The agent of each version heals its member, and the other one reads its record.
       for (const host of ['a', 'b'] as const) {
         const member = `n${HOSTS.indexOf(host) + 1}`;
+        // A busy machine may have given the member an earlier incident.
+        const from = bench.upOf(host).output.length;
         killQuietly(bench.processes(`/${host}/${member}`)[0]!);
-        await bench.upOf(host).said(new RegExp(`resolved +${member}`));
+        await bench.upOf(host).said(new RegExp(`resolved +${member}`), from);
       }
       expect(reknit('incidents').output).toMatch(/n1.*resolved[\s\S]*n2.*resolved/);
 
