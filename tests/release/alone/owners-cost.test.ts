@@ -1,8 +1,8 @@
 // What the watch costs beside many idle services. It prints the figures of docs/limits.md.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { Machine } from '../owners/machine.js';
-import { conditionsOf } from '../owners/watched.js';
+import { Machine } from '../../owners/machine.js';
+import { conditionsOf } from '../../owners/watched.js';
 
 /** The agent looks for new services more often after its start, and gives memory back only after a while. */
 const SETTLE_MS = 70_000;
