@@ -1,9 +1,16 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
+import { Comparison } from '../../../store/src/forks/comparison.js';
 import type { ForkOptions } from '../../src/cluster/fork-run.js';
 import { simulateForks } from '../../src/index.js';
 
 const SEEDS = searchSize({ short: 4, long: 60 });
+
+/** `default` votes on in an epoch that a peer has left, as it does until it meets that peer. Some runs fork only then. */
+function voteInEndedEpochs(): void {
+  const spy = vi.spyOn(Comparison.prototype, 'hasEnded').mockReturnValue(false);
+  onTestFinished(() => spy.mockRestore());
+}
 
 describe.each(['raft', 'paxos', 'zab'] as const)('after disks went back to different moments under %s', (protocol) => {
   test('the cluster heals, members that serve never differ, and the data of a fork are kept', { timeout: 3_600_000 }, () => {
@@ -41,13 +48,11 @@ test.each([
   ['the table follows a shard', 200_129, 'raft', 'another moment than the table'],
   ['a replica that the table has dropped is still compared', 200_202, 'raft', 'another moment than the table'],
   ['a shard continues from a replica that the table has dropped', 200_311, 'paxos', 'no majority on this history'],
-  ['a shard whose voters all leave continues from a learner', 200_096, 'raft', 'no majority on this history'],
   ['a forked member leaves a shard whose other voters the majority lacks', 400_175, 'zab', 'stays while'],
   ['a leaving member passes on no plan of another history', 300_035, 'zab', 'no longer serves'],
   ['a replica that fetches a later epoch decides nothing in its own', 200_230, 'zab', 'fetching a snapshot'],
   ['a follower that has kept running ends a round that is led again', 400_134, 'raft', 'led for the second time'],
   ['a shard continues without a forked voter that the table does not list', 500_044, 'paxos', 'no majority on this history'],
-  ['members that have forked in `_system` and in `default` lose their votes together', 400_456, 'paxos', 'their votes end'],
 ] as const)('%s, and the cluster heals', (_, seed, protocol, text) => {
   let isReached = false;
   const log = (_level: string, message: string): void => {
@@ -69,6 +74,14 @@ function expectHealingAfter(options: ForkOptions, steps: readonly RegExp[]): voi
   expect(left).toEqual([]);
 }
 
+test.each([
+  ['a shard whose voters all leave continues from a learner', 200_096, 'raft', /no majority on this history/],
+  ['members that have forked in `_system` and in `default` lose their votes together', 400_456, 'paxos', /their votes end/],
+] as const)('%s, and the cluster heals', (_, seed, protocol, step) => {
+  voteInEndedEpochs();
+  expectHealingAfter({ seed, protocol }, [step]);
+});
+
 test('a member that leaves because of a shard does not take `default` into the epoch of another history', () => {
   // n4 has forked in a shard and is still needed when n2 comes back, which only another history of `_system` has admitted.
   const steps = [
@@ -82,6 +95,7 @@ test('a member that leaves because of a shard does not take `default` into the e
 
 test('an outvoted member links with a peer that only its own history has removed', () => {
   const steps = [/^n4 refused.*"n5:0".*"removed"/, /^n4 .*no longer serves.*_system/, /^n4 a peer has another history.*"7f61/];
+  voteInEndedEpochs();
   expectHealingAfter({ seed: 830_168, protocol: 'raft' }, steps);
 });
 
@@ -106,4 +120,16 @@ test('an outvoted replica makes no majority for a member that comes back later w
     /^n5 .*no longer serves.*orders\/0/,
   ];
   expectHealingAfter({ seed: 1_050_060, protocol: 'raft' }, steps);
+});
+
+test('`default` does not fork in its old epoch while `_system` follows a peer that has removed a voter', () => {
+  // n2, n3 and n5 are a majority of epoch 2. n1 is in epoch 4, in which another member has the place of n3.
+  const steps = [
+    /^n5 .*no longer votes in its own.*"default".*"epoch":2/,
+    /^n5 snapshot installed.*"_system".*"epoch":4/,
+    /^n5 refused.*"n3:0".*"removed"/,
+    /^n5 snapshot installed.*"default".*"epoch":4/,
+    /^n3 admitted as a new member/,
+  ];
+  expectHealingAfter({ seed: 818_468_639, protocol: 'zab' }, steps);
 });

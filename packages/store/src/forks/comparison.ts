@@ -4,6 +4,7 @@
 //     Another follows when such an entry is applied, or a snapshot installed. A stable group sends none.
 //  2. The replica hears a peer only while that peer's last report agrees with this history.
 //  3. While any peer is ignored, fork-guard.ts has all of them asked again, and judges the answers.
+//  4. `default` takes no further part in an epoch that a peer has left, if the member is going to follow that peer.
 import { type ByteReader, EMPTY_BYTES, speaks } from '@reknit/base';
 import type {
   Entry,
@@ -55,6 +56,8 @@ interface Peer extends ComparedPeer {
   isAsked: boolean;
   /** Both have applied the same entries up to here. */
   agreed: number;
+  /** Its last report fits this history, even if its plan is in doubt. */
+  fitsHistory: boolean;
 }
 
 export class Comparison {
@@ -72,6 +75,7 @@ export class Comparison {
   #lastProposed: Mark | undefined;
   /** The own time at which a snapshot was last seen to be on its way here. */
   #fetchedAt = Number.NEGATIVE_INFINITY;
+  #loggedEndOf: Epoch | undefined;
   #isEnabled = false;
   #hasNewMarks = false;
   /** The majority has another history, so the replica hears nobody any more. */
@@ -160,6 +164,29 @@ export class Comparison {
     );
   }
 
+  /**
+   * Tells whether the replica's epoch is over, so that its protocol's messages must be dropped. `_system` follows a peer first, and cannot
+   * go back. If `default` forked before it has followed too, its majority could rest on a member that `_system` has removed.
+   */
+  hasEnded(epoch: Epoch): boolean {
+    const { name: keyspace, status } = this.#group;
+    if (keyspace !== 'default') return false;
+    // A replica that hears no leader asks only the voters for the rest of its epoch.
+    const peer = status.stage.voters.find((id) => this.#canFollow(id, epoch));
+    if (peer === undefined) return false;
+    const fields = { keyspace, peer, epoch };
+    if (this.#loggedEndOf !== epoch)
+      this.#host.runtime.log.log('info', 'a peer is in a later epoch, so this replica no longer votes in its own', fields);
+    this.#loggedEndOf = epoch;
+    return true;
+  }
+
+  #canFollow(id: NodeId, outOf: Epoch): boolean {
+    const peer = this.#peers.get(id);
+    if (peer?.report === undefined || peer.report.epoch <= outOf || peer.report.ignores) return false;
+    return peer.fitsHistory && peer.standing.kind !== 'forked' && this.#host.links.isUp(id) && this.#host.forks.mayFollow(id);
+  }
+
   /** The answer can change without a report of this group, because it rests on the comparison of another. */
   #hasOtherPlan(id: NodeId, report: HistoryReport | undefined): boolean {
     const { name, status } = this.#group;
@@ -182,7 +209,8 @@ export class Comparison {
     if (peer.report === undefined) this.#warnIfOutOfReach(id, report.outline);
     const { log, status } = this.#group;
     const standing = standingOf(outlineOf(this.#history, log), status, report);
-    this.#settle(id, standing.kind === 'agrees' && this.#hasOtherPlan(id, report) ? { kind: 'suspect' } : standing, report);
+    peer.fitsHistory = standing.kind === 'agrees';
+    this.#settle(id, peer.fitsHistory && this.#hasOtherPlan(id, report) ? { kind: 'suspect' } : standing, report);
     if (report.leads && peer.standing.kind === 'agrees') this.#endRoundIfLedAgain(id, report);
     if (report.ignores && peer.standing.kind !== 'forked') this.#fillUpTo(report.last);
     if (report.last === 0 && status.progress.some((each) => each.id === id && each.match > 0)) this.#beginAnewWith(id);
@@ -340,6 +368,7 @@ export class Comparison {
       needsWhole: true,
       isAsked: false,
       agreed: 0,
+      fitsHistory: false,
     };
     this.#peers.set(id, peer);
     this.#owed.add(id);

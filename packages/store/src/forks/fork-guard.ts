@@ -89,6 +89,12 @@ export class ForkGuard {
     return name === 'default' && report !== undefined && (report.isLeaving || report.epoch > system.status.epoch);
   }
 
+  /** Tells whether `_system` here and at that peer hear each other, so that no doubt about the peer's plans will last. */
+  mayFollow(peer: NodeId): boolean {
+    const { standing, report } = this.#host.groups.named('_system')?.comparison.peers.get(peer) ?? {};
+    return this.followsTable && standing?.kind === 'agrees' && report !== undefined && !report.ignores && !report.isLeaving;
+  }
+
   /** If `_system` and `default` each needed another forked member, neither could ever leave. So both go on with the same majority if there is one. */
   shuns(peer: NodeId, name: GroupName): boolean {
     const { groups } = this.#host;

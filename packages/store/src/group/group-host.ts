@@ -27,6 +27,8 @@ interface MemberForks {
   isOutvotedIn(name: GroupName): boolean;
   /** Tells whether that group must not follow the peer into a later epoch, while this member is not known to be the one that is wrong. */
   doubtsPlansOf(peer: NodeId, name: GroupName): boolean;
+  /** Tells whether `_system` has no objection to following that peer, once it has caught up. */
+  mayFollow(peer: NodeId): boolean;
   /** Tells whether that group must ignore the peer because of a fork in another. */
   shuns(peer: NodeId, name: GroupName): boolean;
   levelOf(peer: NodeId): number | undefined;

@@ -174,6 +174,7 @@ export class Group implements Timed {
   #onMessage(from: NodeId, epoch: Epoch, reader: ByteReader): void {
     this.leases.onProtocolMessage(from);
     const protocol = this.#replica.protocolOf(epoch);
+    if (protocol !== undefined && this.comparison.hasEnded(epoch)) return;
     // The last space in the log is kept for votes. Until there is more, messages with entries are dropped as on a bad link.
     if (!this.#host.diskSpace.takes(reader.remaining)) return;
     if (protocol !== undefined) this.#replica.step({ kind: 'message', from, epoch, message: protocol.decode(reader) });
