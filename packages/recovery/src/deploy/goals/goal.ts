@@ -93,7 +93,7 @@ export interface GoalFacts {
   readonly isInFleet: boolean;
   /** The instances that a rollout of this host alone has yet to restart. */
   readonly outdated: readonly string[];
-  /** The databases whose primary may refuse writes, because the goal is not about that. */
+  /** For these components a primary that runs is enough, even if it refuses writes. */
   readonly mayRefuseWrites?: readonly string[];
   /** Each running member of this host has answered a linearizable read. */
   readonly isStoreServing: boolean;

@@ -96,7 +96,7 @@ const factsOf = (view: RolloutView, { declaration, rollout }: RolloutRecord): Go
   isInFleet: dependsOnOtherHosts(view, rollout!),
   members: [],
   outdated: [],
-  // One that took writes before the change has had a step that demands another. The rest may need several changes to be repaired.
+  // An earlier step has checked each database that took writes before. One that took none may need several changes to be repaired.
   mayRefuseWrites: rollout!.changes.flatMap(({ kind, component }) => (kind === 'added' ? [] : (component ?? []))),
   isStoreServing: true,
   refusalOf: () => undefined,
