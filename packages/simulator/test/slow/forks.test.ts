@@ -133,3 +133,23 @@ test('`default` does not fork in its old epoch while `_system` follows a peer th
   ];
   expectHealingAfter({ seed: 818_468_639, protocol: 'zab' }, steps);
 });
+
+test('a member that has forked in `_system` and one that has forked in the shards lose their votes together', () => {
+  const steps = [
+    /^n3 .*stays while.*orders\/0/,
+    /^n1 .*stays while.*_system/,
+    /^n2 .*their votes end/,
+    /^n1 set the old data aside/,
+  ];
+  expectHealingAfter({ seed: 660_582_117, protocol: 'raft', events: 1 }, steps);
+});
+
+test('of two forked members that each hold a shard which nobody can take, one stops, and its shard continues', () => {
+  const steps = [
+    /^n3 .*stays while.*orders\/0/,
+    /^n1 .*stays while.*orders\/1/,
+    /^n3 no member can take over the shards/,
+    /^n2 a shard has no majority on this history.*orders\/0/,
+  ];
+  expectHealingAfter({ seed: 660_582_117, protocol: 'paxos', events: 1 }, steps);
+});

@@ -1,6 +1,6 @@
-// One member may have forked in `_system` and another in `default`. Each group then has its majority only with the member that has forked
-// in the other, so neither can leave. Both groups can still decide, so an ordinary plan ends the votes of all forked members at once. They
-// stay members for as long as a shard needs them, and their successors get the votes.
+// One member may have forked in `_system`, and another in `default` or a shard. Each group then has its majority only with the member that
+// has forked in the other, so neither can leave. `_system` and `default` can still decide, so an ordinary plan ends the votes of all forked
+// members at once. They stay members for as long as a shard needs them, and their successors get the votes.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { speaks } from '../cluster/level.js';
@@ -43,7 +43,7 @@ export class CrossedForks {
     );
   }
 
-  /** Returns the voters that have forked in either group, if all others answer and are no majority. */
+  /** Returns the voters that are leaving, if one has forked in `_system` or `default`, and all others answer and are no majority. */
   #crossedIn(now: Configuration | undefined): readonly NodeId[] | undefined {
     const { self, shards } = this.#member;
     const { leavingPeers } = this.#forks;
@@ -51,6 +51,8 @@ export class CrossedForks {
     const voters = voterIds(now.members);
     const forked = voters.filter((id) => !this.#forks.takesPart(id));
     const isKnown = voters.every((id) => shards.answers(id)) && forked.every((id) => leavingPeers.has(id));
-    return isKnown && voters.includes(self.nodeId) && forked.length >= voters.length / 2 ? forked : undefined;
+    const leaving = voters.filter((id) => leavingPeers.has(id));
+    const isCrossed = forked.length > 0 && leaving.length >= voters.length / 2;
+    return isKnown && isCrossed && voters.includes(self.nodeId) ? leaving : undefined;
   }
 }

@@ -3,7 +3,8 @@
 //  1. It serves no group in which it differs from a peer, unless a majority is on its side and prevails over any other.
 //  2. Once a majority is on the other side, it is *outvoted*. It notes that durably, serves nothing, and no longer votes in that group.
 //  3. It stops, so that it can be replaced, as soon as each of its other groups has a majority without it. It asks the leader of
-//     `_system` to move its replica of any shard that has none, because the other voters may be leaving too.
+//     `_system` to move its replica of any shard that has none, because the other voters may be leaving too. If no member can take
+//     that replica, it stops all the same, and stranded-shards.ts continues the shard.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
@@ -21,6 +22,8 @@ import { StoredConfiguration } from './stored-configuration.js';
 const ASK_EVERY: Millis = 200;
 /** Each step waits for this many rounds of questions, in which the members on this side can be heard too. */
 const ROUNDS_PER_STEP = 4;
+/** Another leaving member that can stop has done so long before, even if crossed-forks.ts had to end its vote first. */
+const ROUNDS_IN_DEADLOCK = 50;
 
 export interface ForkGuardHost {
   readonly runtime: Runtime;
@@ -42,6 +45,7 @@ export class ForkGuard {
   #isWatching: boolean;
   #askAt: Millis = 0;
   #spareRounds = 0;
+  #deadlockRounds = 0;
   #neededBy: string | undefined;
   handsOver: readonly number[] = [];
 
@@ -255,12 +259,27 @@ export class ForkGuard {
     const needing = sound.filter((group) => needs(group) && !goesOnWithout(group) && !this.#isOnlyInFork(group));
     const shards = needing.filter((group) => !groups.core.includes(group)).map(({ address }) => address);
     this.handsOver = speaks(directory.configuration, 'fork-repairs') ? shards : [];
-    const neededBy = needing[0]?.name;
+    const isDeadlock = this.handsOver.length > 0 && needing.every((group) => this.#cannotHandOver(group));
+    this.#deadlockRounds = isDeadlock ? this.#deadlockRounds + 1 : 0;
+    if (this.#deadlockRounds === ROUNDS_IN_DEADLOCK)
+      runtime.log.log('warn', 'no member can take over the shards of this forked member, so it stops', { shards: shards.join() });
+    const neededBy = this.#deadlockRounds < ROUNDS_IN_DEADLOCK ? needing[0]?.name : undefined;
     if (neededBy !== undefined && neededBy !== this.#neededBy)
       runtime.log.log('warn', 'this forked member stays while a keyspace has no majority without it', { keyspace: neededBy });
     this.#neededBy = neededBy;
     this.#spareRounds = neededBy === undefined ? this.#spareRounds + 1 : 0;
     if (this.#spareRounds === ROUNDS_PER_STEP) this.#leave();
+  }
+
+  /** Every member that stays has a vote in this shard already. One of them leads it, and so holds all that it has acknowledged. */
+  #cannotHandOver(group: Group): boolean {
+    const { self, groups } = this.#host;
+    const { leader, stage } = group.status;
+    const staying = agreeingVoters(group, () => false);
+    if (groups.core.includes(group) || leader === undefined || !staying.includes(leader)) return false;
+    const { leavingPeers } = this;
+    const linked = [...groups.named('_system')!.comparison.peers].flatMap(([id, { report }]) => (report === undefined ? [] : id));
+    return [...stage.voters, ...linked].every((id) => id === self || staying.includes(id) || leavingPeers.has(id));
   }
 
   /** Only a leader that follows `_system` learns of a move, so any such voter is better than one that does not. */
