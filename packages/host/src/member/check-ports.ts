@@ -17,6 +17,12 @@ async function checkBindable(urls: readonly string[], purpose: string, flag: str
   for (const { transport, address } of urls.map(splitUrl)) {
     const error = transport === 'tcp' ? await tryToBind(address) : undefined;
     if (error === undefined) continue;
+    if (error.code === 'EACCES')
+      throw new StartError(
+        'address-in-use',
+        `cannot listen for ${purpose} on ${address}: this user may not listen on that port`,
+        `choose a port above 1023 with ${flag}, or grant Reknit CAP_NET_BIND_SERVICE`,
+      );
     const inUse = error.code === 'EADDRINUSE';
     throw new StartError(
       'address-in-use',

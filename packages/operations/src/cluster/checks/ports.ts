@@ -16,13 +16,36 @@ import type { KeyspaceListener } from '../store/keyspace-ports.js';
 
 const HOST = '127.0.0.1';
 
-export function isFree(port: number, host: string = HOST): Promise<boolean> {
+export const isFree = async (port: number, host?: string): Promise<boolean> => (await bindFailure(port, host)) === undefined;
+
+function bindFailure(port: number, host: string = HOST): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     // The member itself reports an address that this machine does not have.
-    server.once('error', ({ code }: NodeJS.ErrnoException) => resolve(host !== HOST && code !== 'EADDRINUSE'));
-    server.listen({ port, host: host.replace(/^\[|\]$/g, ''), exclusive: true }, () => server.close(() => resolve(true)));
+    server.once('error', (error: NodeJS.ErrnoException) =>
+      resolve(host === HOST || error.code === 'EADDRINUSE' ? error : undefined),
+    );
+    server.listen({ port, host: host.replace(/^\[|\]$/g, ''), exclusive: true }, () => server.close(() => resolve(undefined)));
   });
+}
+
+/**
+ * Explains a failure to listen. Returns undefined if the port is in use.
+ * @param choice how to choose the port, as in "give web"
+ */
+function unusable(port: number, failure: NodeJS.ErrnoException, choice: string): OperationError | undefined {
+  if (failure.code === 'EADDRINUSE') return undefined;
+  if (failure.code === 'EACCES')
+    return new OperationError(
+      `this user may not listen on port ${port}`,
+      `${choice} a port above 1023, or grant Reknit CAP_NET_BIND_SERVICE, or lower net.ipv4.ip_unprivileged_port_start`,
+    );
+  return new OperationError(
+    `this machine cannot listen on ${HOST}:${port} (${failure.code ?? failure.message})`,
+    failure.code === 'EADDRNOTAVAIL'
+      ? 'bring the loopback interface up with  ip link set lo up'
+      : 'remove that cause, and try again',
+  );
 }
 
 /** @param ours the names of nodes that already run and hold their own ports */
@@ -32,16 +55,22 @@ export async function requireFreePorts(
   cure: string = 'stop that process, or use other ports with --client-port (and --data for another cluster)',
 ): Promise<void> {
   for (const { clientPort, peerPort, home } of layout.nodes.filter((node) => !ours.has(node.name)))
-    for (const port of [clientPort, peerPort]) if (!(await isFree(port, home?.address))) throw inUse(port, cure);
+    for (const port of [clientPort, peerPort]) {
+      const failure = await bindFailure(port, home?.address);
+      if (failure !== undefined) throw unusable(port, failure, 'give the store') ?? inUse(port, cure);
+    }
 }
 
 export async function requireFreeForKeyspaces(
   listeners: readonly KeyspaceListener[],
   address: string | undefined,
 ): Promise<void> {
-  for (const { keyspace, port } of listeners)
-    if (!(await isFree(port, address)))
-      throw inUse(port, `stop that process, or choose another  cluster.keyspaces.${keyspace}.clientPort`);
+  for (const { keyspace, port } of listeners) {
+    const failure = await bindFailure(port, address);
+    const field = `cluster.keyspaces.${keyspace}.clientPort`;
+    if (failure !== undefined)
+      throw unusable(port, failure, `set  ${field}  to`) ?? inUse(port, `stop that process, or choose another  ${field}`);
+  }
 }
 
 /** @param isOurs whether a process is one that an earlier agent of this directory started */
@@ -54,10 +83,14 @@ export async function requireFreeForComponents(
     const { name, instances, ports } = component;
     for (const port of ports.slice(0, instances)) {
       const address = addressOf(component);
-      if (await isFree(port, address)) continue;
+      const failure = await bindFailure(port, address);
+      if (failure === undefined) continue;
       const holder = holderOf(port, address && `${address}:${port}`);
       if (holder === undefined || !isOurs(holder.pid))
-        throw inUse(port, `${name} needs it: stop that process, or give ${name} other ports`, address);
+        throw (
+          unusable(port, failure, `give ${name}`) ??
+          inUse(port, `${name} needs it: stop that process, or give ${name} other ports`, address)
+        );
     }
   }
 }
