@@ -50,6 +50,23 @@ test('a killed member is healed after the certificates were renewed, and the com
   expect(bundle).not.toMatch(/HTTP 4|certificate/);
 });
 
+test('a command without the certificates is told what to set, and not that the store is down', () => {
+  const stranger = { XDG_STATE_HOME: bench.path('stranger') };
+  const ask = (scheme: string, variables: object, ...words: string[]): string => {
+    const before = bench.environment;
+    bench.environment = { ...before, ...stranger, ...variables };
+    const { code, output, errors } = bench.run(...words, '--endpoints', `${scheme}://127.0.0.1:${port}`);
+    bench.environment = before;
+    expect(code).not.toBe(0);
+    expect(output + errors).not.toMatch(/no leader|reknit up|tls\.(ca|cert)/);
+    return output + errors;
+  };
+  const authority = { ETCDCTL_CACERT: bench.path('certs/clients/client/ca.pem') };
+  expect(ask('http', {}, 'status')).toContain('this port expects TLS');
+  expect(ask('https', {}, 'status')).toContain('set ETCDCTL_CACERT to');
+  expect(ask('https', authority, 'member', 'list')).toContain('set ETCDCTL_CERT and ETCDCTL_KEY to');
+});
+
 test('a certificate that does not fit is refused before anything starts', () => {
   expect(bench.run('certs', 'init', 'other').code).toBe(0);
   copyFileSync(bench.path('certs/member/ca.pem'), bench.path('other/member/ca.pem'));

@@ -61,9 +61,9 @@ async function printError(error: unknown): Promise<number> {
   }
   const { printable } = await import('@reknit/base');
   const { isCliError } = await import('./cli-error.js');
-  const { reasonOf } = await import('@reknit/operations/common');
+  const { reasonOf, withVariableNames } = await import('@reknit/operations/common');
   // A member's refusal has the prefix already.
-  const text = printable(reasonOf(error)).replace(/^reknit: /, '');
+  const text = printable(withVariableNames(reasonOf(error))).replace(/^reknit: /, '');
   const exitCode = isCliError(error) ? error.exitCode : EXIT.failed;
   if (process.env.REKNIT_ERRORS === 'json') console.error((await import('./error-json.js')).errorJson(error, text, exitCode));
   else if (isCliError(error)) console.error(`reknit: ${text}`);

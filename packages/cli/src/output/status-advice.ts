@@ -56,10 +56,12 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealt
     return 'The problem is gone. Its incident will close if it does not recur.';
   if (agent !== undefined) return ofAgent({ ...agent, open: distinctIncidents(agent) }, members, now);
   const isServed = members.some(({ role }) => role !== 'unreachable');
+  const isNothingThere = members.every(({ reason = '', code }) => means({ text: reason, code }, 'error.connection-refused'));
+  if (dataDir === undefined && isServed) return 'No agent is known here: only the members were asked.';
   if (dataDir === undefined)
-    return isServed
-      ? 'No agent is known here: only the members were asked.'
-      : 'Start a cluster with  reknit up , or name the client URLs of one that runs with --endpoints.';
+    return isNothingThere
+      ? 'Start a cluster with  reknit up , or name the client URLs of one that runs with --endpoints.'
+      : 'No member could be asked, so the state of the store is unknown. Check the reason above, and the client URLs.';
   if (layout === undefined) return `${dataDir} is empty or missing: start a cluster with  reknit up`;
   if (isWatch(dataDir))
     return `The watch ${isStopping(dataDir) ? 'has ended' : 'is not running'}: start it with  reknit watch -d`;

@@ -1,8 +1,10 @@
+import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http2';
 import { join } from 'node:path';
 import { type AgentStatus, markStopping } from '@reknit/host/agent';
 import type { HostEvidence, HostReport, SubjectReport } from '@reknit/recovery';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { capture } from '../../../../tests/support/output.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
@@ -42,6 +44,16 @@ test('an endpoint where nobody listens is told with the cause and the cure', asy
   expect(await status({ endpoints: `127.0.0.1:${port}` })).toBe(3);
   expect(output).toMatch(/unreachable +http:\/\/127\.0\.0\.1:\d+ +connection refused: nothing listens there/);
   expect(output).toMatch(/Start a cluster with {2}reknit up , or name the client URLs/);
+});
+
+test.each([404, 503])('another server that answers with HTTP %i is not shown as a member without a leader', async (code) => {
+  const [port] = await freePorts(1);
+  const server = createServer((_request, response) => response.writeHead(code).end());
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  expect(await status({ endpoints: `127.0.0.1:${port}` })).toBe(3);
+  expect(output).toContain(`something answers there, but not as a member (HTTP status ${code})`);
+  expect(output).not.toMatch(/no leader|Start a cluster/);
 });
 
 test('without an agent, a member that refused to start is shown with its cause', async () => {

@@ -9,6 +9,7 @@ export {
   reasonOf,
   systemReason,
   unreachableError,
+  withVariableNames,
 } from './operation-error.js';
 export { operatorName } from './operator-name.js';
 export { passwordWarnings } from './password-warnings.js';

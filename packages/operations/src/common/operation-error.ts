@@ -28,6 +28,18 @@ export const unreachableError = (reason: string, cure: string): OperationError =
 
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
+const OR_DECLARED = ' (for a cluster that was started here, correct  tls:  in its reknit.yaml)';
+
+/** The client's advice after a failed handshake names its options. A command takes these files from etcdctl's variables. */
+export const withVariableNames = (message: string): string =>
+  message
+    .replace(/(?<=connect by a name in the certificate), or set tls\.servername/g, '')
+    .replace(/set tls\.ca (to the authority of the server's certificate)/g, `set ETCDCTL_CACERT $1${OR_DECLARED}`)
+    .replace(
+      /set tls\.cert and tls\.key (to a valid certificate that the server trusts)/g,
+      `set ETCDCTL_CERT and ETCDCTL_KEY $1${OR_DECLARED}`,
+    );
+
 const codeOf = (error: unknown): string => (error instanceof Error && 'code' in error ? String(error.code) : '');
 
 export const hasCode = (error: unknown, ...codes: readonly string[]): boolean => codes.includes(codeOf(error));

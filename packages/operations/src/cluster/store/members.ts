@@ -2,8 +2,9 @@
 // for which etcd's Status has no fields.
 import { attempt } from '@reknit/base';
 import { failedWithCode, saidBy } from '@reknit/base/codes';
-import { type Client, EtcdError } from '@reknit/client';
+import { type Client, Code, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
+import { withVariableNames } from '../../common/operation-error.js';
 import { type ClusterAccess, connectTo, getFrom } from './connections.js';
 
 export interface MemberView {
@@ -113,6 +114,17 @@ export async function currentEndpoints(
 const isNotAdmitted = (error: EtcdError): boolean =>
   /user name is empty|authentication failed|permission denied/.test(error.message) || failedWithCode(error, 'error.needs-secret');
 
+/**
+ * A member that has not yet reached a majority answers without a status. A refused TLS connection, a proxy and another server end
+ * the call with a gRPC status too, but they say nothing about a leader.
+ */
+const isLeaderless = (error: EtcdError): boolean =>
+  error.reason === 'status' && (error.code === Code.deadlineExceeded || /^(etcdserver|reknit): /.test(error.message));
+
+/** The client makes up the status of a server that does not speak gRPC. */
+const isOfOtherServer = (error: EtcdError): boolean =>
+  error.reason === 'status' && (error.code === Code.unimplemented || error.message.startsWith('HTTP status '));
+
 async function viewOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
   const [view, forks] = await Promise.all([statusOf(client, access, endpoint, timeoutMs), forksOf(access, endpoint, timeoutMs)]);
   return { ...view, ...forks };
@@ -151,18 +163,28 @@ async function statusOf(client: Client, access: ClusterAccess, endpoint: string,
       ...(alarm === undefined ? {} : { alarm }),
     };
   } catch (error) {
-    const unknown = { endpoint, name: endpoint, votes: true };
-    if (error instanceof EtcdError && isNotAdmitted(error))
-      return {
-        ...unknown,
-        role: 'unreachable',
-        reason: 'authentication is enabled: set REKNIT_SECRET_FILE, or ETCDCTL_USER=name:password',
-      };
-    // A member that has not yet reached a majority answers without a status.
-    if (error instanceof EtcdError && error.reason === 'status') return { ...unknown, role: 'no leader' };
-    const { text, code } = saidBy(error);
-    return { ...unknown, role: 'unreachable', reason: text.replace(`${endpoint}: `, ''), ...(code !== undefined && { code }) };
+    return viewAfter(error, endpoint);
   }
+}
+
+function viewAfter(error: unknown, endpoint: string): MemberView {
+  const unknown = { endpoint, name: endpoint, votes: true };
+  if (error instanceof EtcdError && isNotAdmitted(error))
+    return {
+      ...unknown,
+      role: 'unreachable',
+      reason: 'authentication is enabled: set REKNIT_SECRET_FILE, or ETCDCTL_USER=name:password',
+    };
+  if (error instanceof EtcdError && isLeaderless(error)) return { ...unknown, role: 'no leader' };
+  if (error instanceof EtcdError && isOfOtherServer(error))
+    return {
+      ...unknown,
+      role: 'unreachable',
+      reason: `something answers there, but not as a member (${error.message}): is this a client URL?`,
+    };
+  const { text, code } = saidBy(error);
+  const reason = withVariableNames(text.replace(`${endpoint}: `, ''));
+  return { ...unknown, role: 'unreachable', reason, ...(code !== undefined && { code }) };
 }
 
 async function replicaOf(access: ClusterAccess, endpoint: string): Promise<ReplicaView | undefined> {
