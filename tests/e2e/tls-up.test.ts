@@ -67,6 +67,12 @@ test('a command without the certificates is told what to set, and not that the s
   expect(ask('https', authority, 'member', 'list')).toContain('set ETCDCTL_CERT and ETCDCTL_KEY to');
 });
 
+test('a file without tls is told that TLS stays on', () => {
+  bench.write('plain.yaml', bench.read('reknit.yaml').replace('tls: certs/member\n', ''));
+  expect(bench.run('apply', '-f', 'plain.yaml', '--dry-run').errors).toContain('TLS stays on');
+  expect(bench.run('up', '-d', '-f', 'plain.yaml').output).toContain('TLS stays on');
+});
+
 test('a certificate that does not fit is refused before anything starts', () => {
   expect(bench.run('certs', 'init', 'other').code).toBe(0);
   copyFileSync(bench.path('certs/member/ca.pem'), bench.path('other/member/ca.pem'));

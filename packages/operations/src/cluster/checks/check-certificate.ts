@@ -31,3 +31,10 @@ export function rememberedTls(dataDir: string, layout: Layout): AgentConfig['tls
   if (tls !== undefined) return tls;
   throw invalidError(`the cluster in ${dataDir} uses TLS`, 'start it with  reknit up -f FILE  and  tls:  in that file');
 }
+
+/** Somebody who has removed `tls:` expects plain clients to be served. */
+const KEEPS_TLS =
+  'the file has no  tls: , but TLS stays on, because it cannot be removed from a cluster; clients still need https:// and a certificate';
+
+export const notesOfKeptTls = (declared: AgentConfig['tls'], layout: Layout): readonly string[] =>
+  declared === undefined && isSecure(layout) ? [KEEPS_TLS] : [];

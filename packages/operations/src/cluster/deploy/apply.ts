@@ -8,9 +8,11 @@ import type { ClusterSettings } from '@reknit/host/components';
 import * as v from 'valibot';
 import { plural } from '../../common/format.js';
 import { invalidError, OperationError } from '../../common/operation-error.js';
+import { warnings as doubts } from '../../common/progress.js';
 import { requestChange } from '../agent/agent-request.js';
 import { isComponentAt } from '../agent/site.js';
 import { checkBackupFiles } from '../checks/check-backup.js';
+import { notesOfKeptTls } from '../checks/check-certificate.js';
 import { requireUsablePages } from '../checks/check-pages.js';
 import { refuseMisreadings } from '../checks/misreadings.js';
 import { warningsOfDatabases } from '../databases/database-warnings.js';
@@ -85,6 +87,8 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');
   if (host !== undefined && !options.fleet) await requireStayingPrimaries(deployment, read.components);
   if (options.fleet) await refuseMovedDatabases(file, read, hostsFor(deployment, options));
+  // The warnings of a plan are shown only if it has changes.
+  for (const note of notesOfKeptTls(read.tls, deployment.layout)) doubts.publish(`reknit: warning: ${note}`);
   return await applyReadFile(read, deployment, options);
 }
 

@@ -26,7 +26,7 @@ import { poll, sleep } from '../../common/sleep.js';
 import { type AgentSettings, configuredComponents, configuredSecret, writeAgentConfig } from '../agent/agent-config.js';
 import { AgentLauncher, isAgentRunning, type KeptBy } from '../agent/agent-launcher.js';
 import { askGoal } from '../agent/follow-goal.js';
-import { checkCertificate, rememberedTls, stillPlain } from '../checks/check-certificate.js';
+import { checkCertificate, notesOfKeptTls, rememberedTls, stillPlain } from '../checks/check-certificate.js';
 import { passwordFileWarnings } from '../checks/file-warnings.js';
 import { requireLinux } from '../checks/require-linux.js';
 import { notesOfKeptReleases } from '../deploy/restored-releases.js';
@@ -187,7 +187,8 @@ export class SupervisedCluster {
       else updateLayout(dataDir, layout);
       writeAgentConfig(dataDir, layout, settings);
     } else checkRunningAgent(dataDir, { ...settings, layout }, watcher.onNote);
-    for (const note of notesOfKeptReleases(dataDir, configuredComponents(dataDir))) watcher.onNote(note);
+    const ofTls = given.file === undefined ? [] : notesOfKeptTls(given.tls, layout);
+    for (const note of [...ofTls, ...notesOfKeptReleases(dataDir, configuredComponents(dataDir))]) watcher.onNote(note);
     for (const warning of passwordFileWarnings(layout.storeAccess?.passwordFile)) watcher.onNote(warning);
     hideDataFromGit(dataDir, layout);
     const wasRunning = hasAgent || isAnyLeft(dataDir, runtime);
