@@ -45,6 +45,8 @@ it('a member is replaced only when it is stopped, with --force, and by a whole s
   const restore = (snapshot: string, ...more: string[]) => bench.run('restore', snapshot, '--data-dir', 'source', ...more);
   expectFailure(restore(file, '--force'), 2, 'is in use');
   expectFailure(restore('db'), 2, 'or a database with --component');
+  expectFailure(restore('source'), 2, 'source is a folder, not a snapshot file; for a backup, run  reknit restore --from source');
+  expectFailure(bench.run('restore', '--from', 'absent'), 1, 'absent does not exist');
   await source.kill('SIGTERM');
   expectFailure(restore(file), 2, 'add --force');
 

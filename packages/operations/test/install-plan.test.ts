@@ -124,3 +124,7 @@ test('grow asks for a host that cannot be reached to be brought back, which an i
   const options = { host: 'a', path: '/srv/shop/reknit.yaml', undo: true } as GrowOptions;
   await expect(openFleet(ssh, fleet, options)).rejects.toThrow(/does not answer on a.*bring back/);
 });
+
+test('a folder without a fleet is refused with the command for a single machine', () => {
+  expect(() => readFleetFolder(scratchDirectory())).toThrow(/is not a folder of {2}reknit init.*reknit unit/);
+});

@@ -145,6 +145,13 @@ function bodyOf(reader: ChunkReader, { encryption }: StoredHeader, line: Uint8Ar
   const key = keyFor(keys, encryption);
   if (key !== undefined) return decrypt(reader, deriveFileKey(key, encryption.salt), line, name);
   const which = encryption.fingerprint === undefined ? '' : ` (fingerprint ${encryption.fingerprint})`;
-  if (keys.key === undefined) throw new BackupError('key-missing', `${name} is encrypted${which}. Give its key file.`);
-  throw new BackupError('wrong-key', `${name} was encrypted with another key${which}. Give that key file.`);
+  if (keys.key === undefined)
+    throw new BackupError(
+      'key-missing',
+      `${name} is encrypted${which}. Give its key file with --key-file, or as keyFile in reknit.yaml.`,
+    );
+  throw new BackupError(
+    'wrong-key',
+    `${name} was encrypted with another key${which}. Give that key file with --key-file, or as keyFile in reknit.yaml.`,
+  );
 }

@@ -137,7 +137,7 @@ async function refuseIfEncrypted({ storage }: Repository, signal: AbortSignal): 
     if (error.fault !== 'key-missing') return;
     throw new BackupError(
       'key-missing',
-      `The backup in ${storage.place} is encrypted. Give its key file, or store plain data there with --new-branch.`,
+      `The backup in ${storage.place} is encrypted. Give its key file with --key-file or as keyFile in reknit.yaml, or store plain data there with --new-branch.`,
     );
   }
 }

@@ -29,7 +29,7 @@ test('every revision can be restored, whole or by prefix, with a key and across 
   expect(orders.highestRevision).toBe(load.revision);
   for (const revision of [first - 1, load.revision + 1])
     await expect(bench.restore({ key, revision })).rejects.toThrow(`has revisions ${first} to ${load.revision}`);
-  await expect(bench.restore()).rejects.toMatchObject({ fault: 'key-missing' });
+  await expect(bench.restore()).rejects.toMatchObject({ fault: 'key-missing', message: expect.stringContaining('--key-file') });
   await expect(bench.restore({ storage: new MemoryStorage() })).rejects.toMatchObject({ fault: 'empty' });
   expect(readdirSync(bench.scratchDirectory)).toEqual(['restored.db']);
   expect(await branchesOf(storage)).toHaveLength(1);

@@ -1,6 +1,7 @@
 // Finds the backup that an operation addresses, and turns the errors of a backup into those of an operation.
 
-import { resolve } from 'node:path';
+import { statSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
 import {
   BackupError,
   type BackupFault,
@@ -11,7 +12,7 @@ import {
   type Repository,
   readKeyFiles,
 } from '@reknit/backup';
-import { utf8Encode } from '@reknit/base';
+import { attempt, utf8Encode } from '@reknit/base';
 import type { AgentConfig, BackupSettings } from '@reknit/host/agent';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
@@ -58,6 +59,15 @@ export async function openRepository(place: DeclaredPlace, flags: AccessFlags): 
   const { s3Endpoint = place.endpoint, s3Region = place.region, envFile = place.envFile, keyFile = place.keyFile } = flags;
   const storage = await openStorage({ to: place.to, endpoint: s3Endpoint, region: s3Region, envFile });
   return { storage, ...(await readKeyFiles({ keyFile, oldKeyFiles: flags.oldKeyFile ?? place.oldKeyFiles })) };
+}
+
+/** Opens a backup that is to be read. A storage lists a missing folder as empty, because the first write creates it. */
+export async function openExistingRepository(place: DeclaredPlace, flags: AccessFlags): Promise<Repository> {
+  const repository = await openRepository(place, flags);
+  const folder = repository.storage.place;
+  if (isAbsolute(folder) && attempt(() => statSync(folder, { throwIfNoEntry: false }) === undefined))
+    throw new BackupError('empty', `${folder} does not exist. Check the path, and whether its disk is mounted.`);
+  return repository;
 }
 
 /** Whether the cluster's agent writes its backup to this place. */

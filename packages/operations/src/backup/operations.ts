@@ -30,6 +30,7 @@ import {
   type DeclaredPlace,
   declaredIn,
   declaresPlace,
+  openExistingRepository,
   openRepository,
   type TargetFlags,
   targetOf,
@@ -237,7 +238,7 @@ export async function extractSnapshot(
   file: string,
   options: BackupOptions & TargetFlags & { readonly keyspace?: string },
 ): Promise<Materialized & { readonly place: string }> {
-  const repository = await openRepository(await findPlace(options), options);
+  const repository = await openExistingRepository(await findPlace(options), options);
   const { keyspace, onProgress } = options;
   const asked = { ...repository, ...targetOf(options), file, onProgress };
   const made = await materialize(keyspace === undefined || keyspace === 'default' ? asked : await forShard(asked, keyspace));

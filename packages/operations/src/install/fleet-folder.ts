@@ -60,7 +60,10 @@ export function readFleetFolder(
 ): FleetFolder {
   const record = readRecord(dir);
   if (record === undefined)
-    throw invalidError(`${dir} is not a folder of  reknit init`, 'name that folder, or make one with  reknit init --hosts …');
+    throw invalidError(
+      `${dir} is not a folder of  reknit init`,
+      'name that folder, or make one with  reknit init --hosts … ; for a service on this machine alone, use  reknit unit',
+    );
   const { configDir, program } = record.settings;
   const file = named ?? sharedFileIn(dir);
   const text = reading(file, () => readReknitText(file));

@@ -17,7 +17,7 @@ import {
   type AccessFlags,
   choosePlace,
   declaredIn,
-  openRepository,
+  openExistingRepository,
   type TargetFlags,
   targetOf,
   withBackupErrors,
@@ -63,7 +63,7 @@ export async function restoreFromBackup(
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
     const file = join(folder, 'snapshot.db');
     const { branch, revision, time, highestRevision, shards, doubt, ...made } = await withBackupErrors(async () => {
-      const asked = { ...(await openRepository(place, options)), ...targetOf(options), file, onProgress };
+      const asked = { ...(await openExistingRepository(place, options)), ...targetOf(options), file, onProgress };
       const ofDefault = { ...asked, replaces: await replacedStores(options) };
       const own = await materialize(isShared ? await pinned(ofDefault, options) : ofDefault);
       return {

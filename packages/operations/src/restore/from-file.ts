@@ -1,5 +1,5 @@
 // Prepares a local cluster or one member from a snapshot file.
-import { accessSync } from 'node:fs';
+import { accessSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { finishRestore, parseCluster, type Restored, type RestoreSource, restoreDataDirectory } from '@reknit/host/member';
@@ -52,6 +52,11 @@ export async function restoreFromFile(
   try {
     // Somebody who has named a database instead of a file must not be told to stop the deployment.
     accessSync(file);
+    if (statSync(file).isDirectory())
+      throw invalidError(
+        `${file} is a folder, not a snapshot file`,
+        `for a backup, run  reknit restore --from ${shellWord(file)} ; for a stopped etcd's data directory, name its member/snap/db, with --skip-hash-check`,
+      );
     return await (dataDir === undefined
       ? restoreLocalCluster(source, options)
       : restoreMember(source, resolve(dataDir), options));
@@ -130,7 +135,8 @@ function explained(error: unknown, file: string): unknown {
   if (!(error instanceof Error)) return error;
   const { code = '', cure = '', hint = '', path } = error as { code?: string; cure?: string; hint?: string; path?: string };
   const kind = USAGE_ERRORS.includes(code) ? 'invalid' : 'failed';
-  if (error.name === 'SnapshotFileError') return new OperationError(`${file}: ${error.message}`, cure, kind);
+  if (error.name === 'SnapshotFileError')
+    return new OperationError(error.message.startsWith(`${file} is `) ? error.message : `${file}: ${error.message}`, cure, kind);
   if (error.name === 'StartError') return new OperationError(error.message.slice(0, -`; ${hint}`.length), hint, kind);
   if (error.name === 'FlagError') return invalidError(reasonOf(error), 'see  reknit restore --help');
   if (path === file)
