@@ -46,7 +46,7 @@ test.skipIf(OLDER.some(([, launcher]) => launcher === undefined) || !canHaveMach
         .trim()
         .split('\n')
         .map((line) => JSON.parse(line).reknit);
-    const known = async () => (await versions()).map(({ knows }) => knows).sort();
+    const known = async () => (await versions()).map(({ knows }) => knows).sort((left, right) => left - right);
     const before = await pids('sleep 1d');
     expect(before).toHaveLength(3);
 
