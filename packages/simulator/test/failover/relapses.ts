@@ -33,6 +33,16 @@ export const RELAPSE_SCENARIOS = {
     demand(grounds.join() === 'last-primary,last-primary,final', `no promotion has waived a write (${grounds})`);
     demand(outagesOf(site) === 2, 'the switchover is no outage');
   }),
+  'an outage is counted although the replicas have long stopped hearing the primary': scenario(ASYNC, async (site) => {
+    const first = site.primary;
+    await flap(site);
+    site.cut(first.name, ['a', 'b', 'c'], 'one way');
+    await site.world.run(30_000);
+    demand(site.primary === first && outagesOf(site) === 1, 'the store still confirms its lease');
+    site.isolate(first);
+    await site.world.run(20_000);
+    demand(outagesOf(site) === 2, 'the replica that finds the lease expired counts the outage');
+  }),
   'a primary with data that do not replicate does not hand over by itself': scenario(ASYNC, async (site) => {
     const first = site.primary;
     // A kill empties unlogged tables, and the clients fill them again.

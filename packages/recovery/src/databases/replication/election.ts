@@ -110,8 +110,8 @@ export function expire(step: Step, record: RoleRecord, revision: number): void {
   if (self.known?.isLeased !== false || now - self.promisedAt < promisedForMs || !record.instances.includes(step.name)) return;
   const text = `the lease of ${step.label(record.primary)} has expired`;
   const election: Election = { cause: 'expiry', text, afterMs: record.leaseMs, last: heardBy(step, record, now) };
-  // After a start of all hosts, a lease expires whose primary nobody has heard.
-  const hasFailed = election.last !== undefined;
+  // After a start of all hosts, a lease expires whose primary nobody has heard. Behind a bad link, only its promotion shows that it ran.
+  const hasFailed = election.last !== undefined || self.witnessedEpoch === record.epoch;
   step.write(hasFailed ? afterOutage(step, record, election) : { ...record, phase: 'electing', election }, revision, 'expired');
 }
 

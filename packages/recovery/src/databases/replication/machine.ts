@@ -400,6 +400,7 @@ function know(step: Step, stored: Stored): void {
   const isNews = self.known?.revision !== revision;
   if (isNews) step.hurry();
   if (record?.epoch !== step.record?.epoch || record?.phase !== step.record?.phase) self.failure = undefined;
+  if (record !== undefined && record.epoch > (step.record?.epoch ?? record.epoch)) self.witnessedEpoch = record.epoch;
   self.known = { ...stored, since: isNews ? now : (self.known?.since ?? now) };
   if (record !== undefined) rememberHighest(step, record);
 }

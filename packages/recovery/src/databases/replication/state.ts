@@ -86,6 +86,8 @@ export interface RoleState {
 
   /** The last answer of the store. A record that is older than one known before counts as absent. */
   known: (Stored & { readonly since: Millis }) | undefined;
+  /** The last epoch that has taken the place of another while this agent ran. */
+  witnessedEpoch: number | undefined;
   storeFailure: string | undefined;
   isReadDue: boolean;
   /** The highest revision that another instance has reported. */
@@ -181,6 +183,7 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   begunAt: new Map(),
   urgentUntil: NEVER,
   known: undefined,
+  witnessedEpoch: undefined,
   storeFailure: undefined,
   isReadDue: true,
   heardRevision: 0,
