@@ -41,15 +41,19 @@ const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 function clockTests(harness: () => Harness): void {
   test('timers come in the order of their due times and never early', async () => {
     const { client, until } = harness();
-    const start = client.clock.now();
-    const seen: { delay: number; after: number }[] = [];
+    // A busy machine may stall this loop, so each due time is known only to lie between two readings of the clock.
+    const seen: { earliest: number; latest: number; at: number }[] = [];
     for (const delay of [12, 3.5, 7, 0]) {
-      client.clock.after(delay, () => seen.push({ delay, after: client.clock.now() - start }));
+      const earliest = client.clock.now() + delay;
+      client.clock.after(delay, () => seen.push({ earliest, latest, at: client.clock.now() }));
+      const latest = client.clock.now() + delay;
     }
     expect(seen).toEqual([]);
     await until(() => seen.length === 4);
-    expect(seen.map(({ delay }) => delay)).toEqual([0, 3.5, 7, 12]);
-    for (const { delay, after } of seen) expect(after).toBeGreaterThanOrEqual(delay - 1e-9);
+    for (const [index, { earliest, at }] of seen.entries()) {
+      expect(at).toBeGreaterThanOrEqual(earliest - 1e-9);
+      for (const { latest } of seen.slice(index + 1)) expect(earliest).toBeLessThanOrEqual(latest);
+    }
   });
 
   test('a cancelled timer never comes', async () => {
