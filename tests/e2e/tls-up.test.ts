@@ -58,13 +58,13 @@ test('a command without the certificates is told what to set, and not that the s
     const { code, output, errors } = bench.run(...words, '--endpoints', `${scheme}://127.0.0.1:${port}`);
     bench.environment = before;
     expect(code).not.toBe(0);
-    expect(output + errors).not.toMatch(/no leader|reknit up|tls\.(ca|cert)/);
+    expect(output + errors).not.toMatch(/no leader|reknit up/);
     return output + errors;
   };
   const authority = { ETCDCTL_CACERT: bench.path('certs/clients/client/ca.pem') };
   expect(ask('http', {}, 'status')).toContain('this port expects TLS');
-  expect(ask('https', {}, 'status')).toContain('set ETCDCTL_CACERT to');
-  expect(ask('https', authority, 'member', 'list')).toContain('set ETCDCTL_CERT and ETCDCTL_KEY to');
+  expect(ask('https', {}, 'status')).toContain('takes tls.ca from ETCDCTL_CACERT');
+  expect(ask('https', authority, 'member', 'list')).toContain('from ETCDCTL_CERT and ETCDCTL_KEY');
 });
 
 test('a file without tls is told that TLS stays on', () => {

@@ -1,6 +1,6 @@
 // The error with which an operation gives up: one line with the reason and the cure, and a stable code. Any other error is a bug.
 
-import type { Coded, Wording } from '@reknit/base/codes';
+import { type Coded, means, type Wording } from '@reknit/base/codes';
 
 export type OperationErrorCode =
   /** The operation could not be done. */
@@ -28,17 +28,16 @@ export const unreachableError = (reason: string, cure: string): OperationError =
 
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-const OR_DECLARED = ' (for a cluster that was started here, correct  tls:  in its reknit.yaml)';
+const VARIABLES = [
+  ['error.tls-authority', 'tls.ca from ETCDCTL_CACERT'],
+  ['error.tls-client-certificate', 'tls.cert and tls.key from ETCDCTL_CERT and ETCDCTL_KEY'],
+] as const;
 
 /** The client's advice after a failed handshake names its options. A command takes these files from etcdctl's variables. */
-export const withVariableNames = (message: string): string =>
-  message
-    .replace(/(?<=connect by a name in the certificate), or set tls\.servername/g, '')
-    .replace(/set tls\.ca (to the authority of the server's certificate)/g, `set ETCDCTL_CACERT $1${OR_DECLARED}`)
-    .replace(
-      /set tls\.cert and tls\.key (to a valid certificate that the server trusts)/g,
-      `set ETCDCTL_CERT and ETCDCTL_KEY $1${OR_DECLARED}`,
-    );
+export function withVariableNames(text: string): string {
+  const [, source] = VARIABLES.find(([code]) => means({ text }, code)) ?? [];
+  return source === undefined ? text : `${text}; a command takes ${source}, or from the reknit.yaml of a cluster that runs here`;
+}
 
 const codeOf = (error: unknown): string => (error instanceof Error && 'code' in error ? String(error.code) : '');
 

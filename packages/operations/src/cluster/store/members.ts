@@ -121,9 +121,8 @@ const isNotAdmitted = (error: EtcdError): boolean =>
 const isLeaderless = (error: EtcdError): boolean =>
   error.reason === 'status' && (error.code === Code.deadlineExceeded || /^(etcdserver|reknit): /.test(error.message));
 
-/** The client makes up the status of a server that does not speak gRPC. */
-const isOfOtherServer = (error: EtcdError): boolean =>
-  error.reason === 'status' && (error.code === Code.unimplemented || error.message.startsWith('HTTP status '));
+/** Every member knows the call for its status. */
+const isOfOtherServer = (error: EtcdError): boolean => error.reason === 'status' && error.code === Code.unimplemented;
 
 async function viewOf(client: Client, access: ClusterAccess, endpoint: string, timeoutMs: number): Promise<MemberView> {
   const [view, forks] = await Promise.all([statusOf(client, access, endpoint, timeoutMs), forksOf(access, endpoint, timeoutMs)]);
