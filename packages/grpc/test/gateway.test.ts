@@ -196,6 +196,14 @@ test('an offer to upgrade to another protocol is ignored, and the connection sta
   }
 });
 
+test('a handshake for a WebSocket that has a body is no upgrade', async () => {
+  const socket = rawClient((await gatewayTo(echo)).address);
+  const offer =
+    'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==';
+  socket.write(`GET /call HTTP/1.1\r\nHost: x\r\n${offer}\r\nContent-Length: 3\r\n\r\n[1]`);
+  expect(String((await once(socket, 'data'))[0])).toMatch(/^HTTP\/1.1 501 /);
+});
+
 test('pipelined calls are cancelled when their connection closes', async () => {
   const { address, server } = await gatewayTo({ kind: 'unary', handle: () => undefined });
   const socket = rawClient(address);

@@ -17,7 +17,10 @@ export class Http1Connections {
   /** @param timeouts shorter ones for tests */
   constructor(receiveBytesMax: number, timeouts: ServerOptions = {}) {
     this.#webSockets = new WebSockets(receiveBytesMax);
-    this.#server = createServer({ ...TIMEOUTS, ...timeouts }, (request, response) => this.#serve(request, response));
+    // Node.js 26 takes the body of an upgrade for itself, so it must learn beforehand which offers are ignored.
+    const shouldUpgradeCallback = (request: IncomingMessage): boolean => this.#webSocketGatewayFor(request) !== undefined;
+    const options = { shouldUpgradeCallback, ...TIMEOUTS, ...timeouts };
+    this.#server = createServer(options, (request, response) => this.#serve(request, response));
     this.#server.on('upgrade', (request, _socket, rest) => this.#upgrade(request, rest));
     // Only a server that believes that it listens enforces its timeouts and knows which connections are idle.
     this.#server.emit('listening');
@@ -44,15 +47,19 @@ export class Http1Connections {
     if (response.socket === null) abandonWith(request.socket, response, () => receiver.abandoned());
   }
 
+  #webSocketGatewayFor(request: IncomingMessage): ReturnType<Client['gatewayFor']> {
+    const head = webSocketHead(headOf(request));
+    return head && this.#clients.get(request.socket)!.gatewayFor(head);
+  }
+
   #upgrade(request: IncomingMessage, rest: Buffer): void {
     const { socket } = request;
-    const head = webSocketHead(headOf(request));
-    const open = head && this.#clients.get(socket)!.gatewayFor(head);
+    const open = this.#webSocketGatewayFor(request);
     if (open !== undefined) {
       this.#webSockets.accept(request, rest, open);
       return;
     }
-    // Node takes every offer to upgrade away from its parser, also that of `curl --http2`. Such a request is parsed again without it.
+    // Node.js 20 takes every offer away from its parser, also that of `curl --http2`. Such a request is parsed again without it.
     socket.unshift(Buffer.concat([withoutUpgrade(request), rest]));
     this.#server.emit('connection', socket);
   }

@@ -12,6 +12,8 @@ const NORMAL_CLOSURE = 1000;
 /** Returns the head of the POST that a WebSocket handshake stands for, or undefined for any other request. */
 export function webSocketHead({ method, path, headers }: HttpHead): HttpHead | undefined {
   if (method !== 'GET' || headers.upgrade?.toLowerCase() !== 'websocket') return undefined;
+  // A handshake has no body. Node.js 26 would go on parsing one beside the WebSocket.
+  if (headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0) return undefined;
   // A browser cannot set headers on a WebSocket, so the token comes as a cookie or as the second subprotocol.
   const token =
     /(?:^|;\s*)token=([^;]+)/.exec(headers.cookie ?? '')?.[1] ??
