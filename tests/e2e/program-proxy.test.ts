@@ -14,15 +14,11 @@ const load = (site: ApplySite, work: () => Promise<unknown>, address = '127.0.0.
 const seen = ({ answers }: LoadResult, field: 'version' | 'pid'): readonly unknown[] =>
   [...new Set(answers.map((each) => JSON.parse(each)[field]))].sort();
 
-/** A proxy has no probe, so `up` in the foreground is ready once the proxy has a process, which may not listen yet. */
-const untilOpen = (site: ApplySite): Promise<void> => expect.poll(() => request(frontOf(site))).toHaveProperty('pid');
-
 test('behind the one port, deploys fail no request, and a dead agent takes nothing down', async ({ site }) => {
   const web = (version: string, more: object = {}) => ({ web: site.web(version, { proxy: frontOf(site), ...more }) });
   site.environment = { REKNIT_WATCHDOG: 'off' };
   site.declare(web('v1'));
   const up = await site.begin();
-  await untilOpen(site);
   site.write('hold-unwell-web-1');
   const deploys = await load(site, async () => {
     expect(await site.apply(web('v2'))).toMatchObject({ code: 0 });
@@ -96,7 +92,6 @@ test('the repair of the last instance that serves waits for another, and says so
   for (const subject of ['web-1', 'web-2']) site.write(`${subject}.errors`);
   site.declare({ web: site.web('v1', { proxy: frontOf(site), detect }) });
   await site.begin();
-  await untilOpen(site);
   const [first] = await site.served();
   const why = async (subject: string): Promise<string> => (await site.command('why', subject)).output;
   await site.command('pause', 'web-2', '--for', '10m');

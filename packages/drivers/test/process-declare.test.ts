@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
 import { readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { createInstruments, frontComponentsOf, ProcessDriver } from '../src/index.js';
 import { ready } from './support/driver-bench.js';
@@ -47,6 +48,16 @@ describe('the process driver, given a new declaration,', () => {
     const record = `${scratch}/agent/db-proxy-1.started.json`;
     writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, 'utf8')), followsPeers: undefined }));
     expect([outdatedFor(2), outdatedFor(1, 3)]).toEqual([[], ['hosts']]);
+  });
+
+  it('takes a proxy for ready only once it listens', async () => {
+    const replication = { proxyPort: ports[0], routePort: ports[1], peers: [{ address: '127.0.0.1', port: ports[2] }] };
+    const driver = driverOf(frontComponentsOf({ name: 'db', replication }, undefined)[0]!);
+    start(driver, 'db-proxy-1');
+    expect(await driver.identify('db-proxy-1', 500)).toBeUndefined();
+    expect(driver.whyNotReady('db-proxy-1')).toBe(`it does not listen on port ${ports[0]}`);
+    await using _listener = createServer().listen(ports[0], '127.0.0.1');
+    await ready(driver, 'db-proxy-1');
   });
 
   it('asks a running instance with new probes at once, where nothing else has changed', async () => {

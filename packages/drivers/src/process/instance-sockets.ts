@@ -1,7 +1,9 @@
 // Tells who listens on the ports of an instance and of its probes.
 import { attempt } from '@reknit/base';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { addressOf } from '../probes/probe-address.js';
+import { isFront } from '../proxy/proxy-component.js';
 import { heartbeatProbe, probedPort } from './heartbeat.js';
 import type { ProcessInstance } from './instantiate.js';
 import type { ManagedInstance } from './managed-instance.js';
@@ -28,6 +30,13 @@ const socketsAt = (platform: Sockets, address: string): readonly string[] =>
 
 export const listenersOf = (platform: Sockets, { instance }: ManagedInstance): readonly string[] =>
   addressesOf(platform, instance).flatMap((address) => socketsAt(platform, address));
+
+/** A proxy has no probe, because each would open a connection to an instance. So its socket tells that it is ready. */
+export function whyNotListening(platform: ProcessPlatform, { component, instance }: ManagedInstance): string | undefined {
+  const { port, env } = instance;
+  if (!isFront(component) || port === undefined) return undefined;
+  return platform.lacksListener?.(port, `${env[ADDRESS_VARIABLE]}:${port}`) ? `it does not listen on port ${port}` : undefined;
+}
 
 /** The result is empty if the started process listens itself, since its own state is then sufficient. */
 export function serversOf(

@@ -23,6 +23,10 @@ export function listenersOn(port: number, address: string = ''): readonly string
   return [...v4.filter(isAtAddress), ...v6].flatMap((fields) => (fields[1]?.endsWith(suffix) ? (fields[9] ?? []) : []));
 }
 
+/** Returns false if the table of sockets cannot be read, as in some sandboxes. @param address as `host:port` */
+export const lacksListener = (port: number, address: string): boolean =>
+  listenersOn(port, address).length === 0 && attempt(() => listeningRows('/proc/self/net/tcp')) !== undefined;
+
 export interface Holder {
   readonly pid: number;
   readonly name: string;

@@ -48,7 +48,7 @@ import { lastLinesOf, lastWordsOf } from './instance-output.js';
 import { checksOf, endpointOf, inTurn, policyOf } from './instance-policy.js';
 import { type Incarnation, InstanceProcesses } from './instance-processes.js';
 import { InstanceRegistry } from './instance-registry.js';
-import { serversOf, whyAnsweredByAnother } from './instance-sockets.js';
+import { serversOf, whyAnsweredByAnother, whyNotListening } from './instance-sockets.js';
 import { Logs } from './logs.js';
 import { type Declaration, type ManagedInstance, nextDeclaration, takeNextDeclaration } from './managed-instance.js';
 import { MemoryLimits } from './memory-limits.js';
@@ -221,7 +221,8 @@ export class ProcessDriver implements Driver {
     const incarnation = this.#incarnations.current(subject);
     if (incarnation === undefined) return undefined;
     const heartbeat = heartbeatProbe(this.#managed(subject).instance.detect);
-    if (heartbeat !== undefined) {
+    if (heartbeat === undefined) this.#managed(subject).notReady = whyNotListening(this.#platform, this.#managed(subject));
+    else {
       const { outcome, detail, skipped } = await this.#heartbeat.askAnew(subject, heartbeat);
       if (this.#incarnations.current(subject)?.bootId !== incarnation.bootId) return undefined;
       const managed = this.#managed(subject);
@@ -230,8 +231,8 @@ export class ProcessDriver implements Driver {
       if (outcome !== 'good' || isEarly) managed.notReady = `${heartbeat.probe.name}: ${detail}`;
       else managed.notReady = this.#whyAnsweredByAnother(managed, incarnation.process);
       managed.isAnsweringBadly = heartbeat.probe.kind === 'http' && (outcome === 'bad' || outcome === 'silent');
-      if (managed.notReady !== undefined) return undefined;
     }
+    if (this.#managed(subject).notReady !== undefined) return undefined;
     this.#states.noteReady(incarnation.process, () => this.#serversOf(subject, incarnation.process));
     this.#detect(subject, incarnation);
     noteRollBackTarget(this.#runtime.log, this.#managed(subject), incarnation);

@@ -10,7 +10,7 @@ import { readBytes } from '../files/guarded-fs.js';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
 import { chooseOutput } from './choose-output.js';
 import type { ProcessInstance } from './instantiate.js';
-import { holdsSocket, listenersOn } from './listeners.js';
+import { holdsSocket, lacksListener, listenersOn } from './listeners.js';
 import { type LogFiles, logFiles } from './log-files.js';
 import { missingScript } from './missing-script.js';
 import { OutputRelays } from './output-relays.js';
@@ -29,6 +29,8 @@ export interface ProcessPlatform {
   readonly hasProc?: boolean;
   /** Returns an id for each socket that listens on this port. Without it, every answer counts as the current incarnation's. */
   listenersOn?(port: number, address?: string): readonly string[];
+  /** Tells whether it is certain that nothing listens there. Without it, a proxy is ready as soon as it runs. */
+  lacksListener?(port: number, address: string): boolean;
   /** Tells whether the process has one of these sockets open. Without it, only the state of the started process counts. */
   holdsSocket?(pid: number, sockets: readonly string[]): boolean;
   /** Without it, only the declared port is checked for a stranger. */
@@ -64,6 +66,7 @@ export const createProcessPlatform = (processes: Processes): ProcessPlatform => 
   trees: (runtime, directory) => new ProcessTrees(runtime, directory),
   hasProc: true,
   listenersOn,
+  lacksListener,
   holdsSocket,
   portOwners,
   startObstacle: (instance) => startObstacle(instance)?.text,
