@@ -169,7 +169,9 @@ describe('the tarball', () => {
     const [port] = await freePorts(1);
     const traces = `OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:${port}`;
     await run(project, 'env', traces, 'node_modules/.bin/reknit', 'demo', '--once', '--acts', '1', '--seconds', '2');
-    expect(readFileSync(join(project, '.reknit/demo/agent/agent.log'), 'utf8')).toContain('npm install @opentelemetry/api');
+    const log = readFileSync(join(project, '.reknit/demo/agent/agent.log'), 'utf8');
+    const advised = /npm install((?: @opentelemetry\/[\w@.-]+){4})/.exec(log)![1]!.trim().split(' ');
+    await run(project, 'npm', 'install', '--dry-run', '--engine-strict', ...advised);
     await reknit(project, 'simulate', '--seed', '1', '--seeds', '2', '--workers', '2', '--for', '1s', '--html', 'run.html');
     expect(existsSync(join(project, 'run.html'))).toBe(true);
   });
