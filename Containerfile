@@ -4,7 +4,7 @@
 #   podman run -d --network host --stop-timeout 120 -v /etc/reknit:/etc/reknit -v /var/lib/reknit:/var/lib/reknit \
 #     reknit up -f /etc/reknit/reknit.yaml --host a
 FROM debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates tini && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libatomic1 tini && rm -rf /var/lib/apt/lists/*
 ADD dist/reknit-linux-x64.tar.gz /opt/
 RUN ln -s /opt/reknit/bin/reknit /usr/local/bin/reknit
 WORKDIR /var/lib/reknit

@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 240
     # The gate needs root on Debian. Its tests create namespaces and mounts, and leave orphans for an init process to reap.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

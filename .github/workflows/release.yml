@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - uses: azure/setup-helm@v4
       - uses: docker/setup-qemu-action@v3
       - name: Check that the tag, the package and the chart name one version

@@ -56,6 +56,15 @@ describe.skipIf(!canHaveMachines())('reknit install', () => {
     expectUntouched();
   });
 
+  test('names the package of a library that Node.js needs, and takes its uploads back', async () => {
+    const loader = 'node: error while loading shared libraries: libatomic.so.1: cannot open shared object file';
+    await site.type(`mkdir bare; tar -xzf light.tar.gz -C bare
+      printf '#!/bin/sh\\necho ${loader} >&2; exit 127' > bare/reknit/bin/reknit; tar -czf bare.tar.gz -C bare reknit`);
+    const { code, errors } = await site.start(...INSTALL.replace('light', 'bare').split(' ')).ended();
+    expect([code, errors]).toEqual([1, expect.stringMatching(/lacks libatomic.*libatomic1/s)]);
+    expectUntouched();
+  });
+
   test("asks once for sudo's password, and neither shows it nor writes it into a file", async () => {
     await site.type('mkfifo keyboard');
     const terminal = site.start('sh', '-c', `script -qec '${INSTALL} --user careful' /dev/null <> keyboard`);

@@ -12,7 +12,7 @@ import { buildTarball, releasedTarball } from './tarballs.js';
 import { VirtualMachine } from './virtual-machine.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const SWAP = /^export SWAP='(.*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
+const SWAP = /^export SWAP='([^']*)'$/m.exec(readFileSync(join(ROOT, 'docs/operating.md'), 'utf8'))![1];
 const SLOWLY = { interval: 2000, timeout: 400_000 };
 const LIMIT = `${64 * 2 ** 20}`;
 

@@ -1,4 +1,4 @@
-// Runs the smoke tests on the oldest supported Node.js and on later ones, whose binaries come from the npm registry. All other tests
+// Runs the smoke tests on the older versions of Node.js that are supported, whose binaries come from the npm registry. All other tests
 // of the release run use the version that is shipped.
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const FILES = ['tests/smoke', 'alone/demo', 'e2e/replaced-package'];
 const run = promisify(execFile);
 
-test.each(['20.19', '22', '26'])('the smoke tests pass on Node.js %s', async (version) => {
+test.each(['20.19', '22', '24'])('the smoke tests pass on Node.js %s', async (version) => {
   const bench = useBench();
   const here = { cwd: bench.directory, env: registryEnvironment() };
   const packed = await run('npm', ['pack', '--silent', '--prefer-offline', `node-linux-${process.arch}@${version}`], here);

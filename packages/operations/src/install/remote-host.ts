@@ -7,6 +7,7 @@ import type { HealthCondition } from '@reknit/recovery';
 import { warnings } from '../common/progress.js';
 import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';
 import { type FleetFolder, type FleetMachine, type MachineFile, UNIT, withMountsOf, YAML } from './fleet-folder.js';
+import { HostError } from './host-error.js';
 import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
 import { digestOf, type InspectedMachine, inspect, isEdited } from './inspect.js';
 import { type Ended, failureOf, type RemoteShell, type RunOptions, UNTIL_RELEASED } from './ssh.js';
@@ -117,7 +118,11 @@ tar -xzof - -C $scratch; chmod -R go-w,a+rX $scratch/reknit
 $scratch/reknit/bin/reknit --version
 (cd $scratch/reknit; node/bin/node -e 'require("lmdb"); require("@node-rs/crc32")')
 sync -f $scratch; mv $scratch/reknit ${next}`;
-    await this.shell.run('unpack and run Reknit', script, { input: createReadStream(tarball) });
+    await this.shell.run('unpack and run Reknit', script, { input: createReadStream(tarball) }).catch((error: unknown) => {
+      if (!(error instanceof HostError && error.message.includes('libatomic.so'))) throw error;
+      const cure = 'install the package libatomic1 there (libatomic on Fedora and RHEL), and run this again';
+      throw new HostError(error.host, 'it lacks libatomic, which Node.js needs', cure);
+    });
   }
 
   async discardUpload(): Promise<void> {

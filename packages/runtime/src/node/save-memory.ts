@@ -13,7 +13,7 @@ export const SAVE_MEMORY_VARIABLE: string = 'REKNIT_SAVE_MEMORY';
 const SMALL = '--semi-space-growth-factor=1 --optimize-for-size --no-sparkplug --no-maglev --no-turbofan';
 const FAST = '--semi-space-growth-factor=2 --no-optimize-for-size --sparkplug --turbofan';
 /** V8 complains of flags that it does not know. */
-const NEWEST_TESTED_NODE = 24;
+const NEWEST_TESTED_NODE = 26;
 /** A start or a deploy stays below this share of one processor over this time. */
 const BUSY = { share: 0.3, overMs: 15_000 } as const;
 

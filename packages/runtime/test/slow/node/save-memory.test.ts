@@ -17,7 +17,7 @@ work();
 await sleep(20);
 work();`;
 
-test.runIf(Number.parseInt(process.versions.node, 10) <= 24)(
+test.runIf(Number.parseInt(process.versions.node, 10) <= 26)(
   'a process has a small heap and no compiler until it is busy',
   () => {
     const flags = ['--trace-opt', '--no-concurrent-recompilation', '--input-type=module'];
