@@ -64,6 +64,8 @@ if (!isCurrent(home)) {
       output: { entryFileNames: `${name}.js`, format: 'esm', comments: false, charset: 'ascii' },
       write: false,
       logLevel: 'warn',
+      // Cycles through the index of a package only keep some chunks from being merged.
+      checks: { ineffectiveChunkOptimization: false },
     });
     // Other files are named by their content. Those of earlier builds stay, because a running program may still load one.
     for (const chunk of output.filter(({ isEntry }) => !isEntry)) replace(chunk);

@@ -49,7 +49,7 @@ const { values } = parseArgs({
 function burn() {
   process.on('disconnect', () => process.exit(0));
   const round = () => {
-    for (const end = performance.now() + 50; performance.now() < end; );
+    for (const end = performance.now() + 50; performance.now() < end;);
     setImmediate(round);
   };
   round();

@@ -33,7 +33,7 @@ interface Frame {
 
 function framesOf(bytes: Uint8Array): readonly Frame[] {
   const frames: Frame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 9 + (readU32(bytes, at) >>> 8);
     frames.push({
       type: bytes[at + 3]!,

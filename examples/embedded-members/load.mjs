@@ -46,7 +46,7 @@ export class Load {
   async check() {
     const wanted = this.acknowledged.length + 20;
     await until(() => this.acknowledged.length >= wanted);
-    for (const unread = [...this.acknowledged]; unread.length > 0; )
+    for (const unread = [...this.acknowledged]; unread.length > 0;)
       await Promise.all(unread.splice(0, READERS).map((id) => until(() => this.#read(id))));
     assert.deepEqual(this.#wrong, [], 'acknowledged orders are missing');
   }

@@ -78,7 +78,7 @@ const objectionsTo = ({ complaints, fates: { destroyed, unreported } }: Outcome,
 async function settle(scene: Scene): Promise<Outcome> {
   const { site, plan } = scene;
   const deadline = performance.now() + GIVE_UP_AFTER_MS;
-  for (let [before, changedAt, askedAt] = ['', 0, performance.now()]; ; ) {
+  for (let [before, changedAt, askedAt] = ['', 0, performance.now()]; ;) {
     const probe = await site.write();
     await sleep(PROBE_EVERY_MS);
     const isReplicated = probe !== undefined && (await site.allHave(HOSTS, [probe]));

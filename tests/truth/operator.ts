@@ -85,7 +85,7 @@ export class Operator {
       (result) => ({ result }),
       (error: unknown) => (isLoss(error) && !isReachable(host) ? undefined : Promise.reject(error)),
     );
-    for (const deadline = this.#world.now() + PATIENCE_MS; this.#world.now() < deadline; ) {
+    for (const deadline = this.#world.now() + PATIENCE_MS; this.#world.now() < deadline;) {
       const ended = await Promise.race([ending, this.#world.wait(LOOK_EVERY_MS)]);
       if (!isReachable(host)) return 'away';
       if (ended) return ended.result;

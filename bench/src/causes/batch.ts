@@ -154,7 +154,7 @@ export async function runBatch(faults: readonly Fault[], directory: string): Pro
     Pick<Outcome, 'answer' | 'cause'> & { readonly isFinal: boolean; readonly incident: Incident }
   >();
   const open = (): readonly Fault[] => faults.filter(({ name }) => !answers.get(name)?.isFinal);
-  for (const deadline = Date.now() + WAIT_MS; Date.now() < deadline && open().length > 0; ) {
+  for (const deadline = Date.now() + WAIT_MS; Date.now() < deadline && open().length > 0;) {
     await sleep(POLL_MS);
     const listed = JSON.parse((await reknit('incidents', '--last', '500', '--json')).stdout);
     const incidents = ((listed.incidents ?? listed) as Incident[]).filter(({ moments }) => (moments.detected ?? 0) >= since);

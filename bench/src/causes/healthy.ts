@@ -58,7 +58,7 @@ export async function runHealthy(minutes: number, directory: string): Promise<bo
   writeFileSync('reknit.yaml', JSON.stringify({ components }));
   reknit('up', '-d', '-f', 'reknit.yaml');
   const seen = { printed: new Set<string>(), weak: new Set<string>() };
-  for (const end = Date.now() + minutes * 60_000; Date.now() < end; ) {
+  for (const end = Date.now() + minutes * 60_000; Date.now() < end;) {
     for (let second = 0; second < LOOK_EVERY_S; second++)
       await Promise.all([sleep(1000), fetch(`http://127.0.0.1:${FIRST_PORT + 3}/work`).then((answer) => answer.text())]);
     const notices: readonly SubjectNotice[] = JSON.parse(reknit('status', '--json')).notices;

@@ -7,8 +7,7 @@ export type LoadRequest =
   | { readonly kind: 'word'; readonly word: string };
 
 export type LoadReply<R = unknown> =
-  | { readonly kind: 'done'; readonly result: R }
-  | { readonly kind: 'failed'; readonly message: string };
+  { readonly kind: 'done'; readonly result: R } | { readonly kind: 'failed'; readonly message: string };
 
 let onWord = (_word: string): void => {};
 

@@ -53,7 +53,7 @@ export class RisingIdMap<Value extends object> {
 
   /** Yields the values in the order of their ids. The map may be changed meanwhile, and what is added is yielded too. */
   *values(): Generator<Value, undefined> {
-    for (let at = 0; at < this.#end; ) {
+    for (let at = 0; at < this.#end;) {
       const [id, value] = [this.#ids[at]!, this.#values[at]];
       if (value !== undefined) yield value;
       at = at < this.#end && this.#ids[at] === id ? at + 1 : this.#countUpTo(id);

@@ -16,7 +16,7 @@ const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
 export async function* streamSnapshot(caller: Caller, options: CallOptions): AsyncGenerator<Uint8Array> {
   warnOfUnknown('snapshot', options, CALL_OPTIONS);
   const retriesEnd = caller.now() + caller.timeoutMs;
-  for (let renewals = 0, begun = false; ; ) {
+  for (let renewals = 0, begun = false; ;) {
     const endpoint = options.endpoint ?? (await nextEndpoint(caller, options.signal));
     const token = await caller.token?.obtain(caller.timeoutMs);
     try {

@@ -142,7 +142,7 @@ describe('a stream', () => {
     stream.pause();
     stream.send(utf8Encode('go'));
     // Until nothing moves any more: the windows and buffers are full.
-    for (let before = -1; before !== sent || sent === 0; ) {
+    for (let before = -1; before !== sent || sent === 0;) {
       before = sent;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
@@ -184,7 +184,7 @@ describe('a timer', () => {
         resolve();
       });
       near.write('at hand');
-      for (const end = performance.now() + 50; performance.now() < end; );
+      for (const end = performance.now() + 50; performance.now() < end;);
     });
     expect(seen).toEqual(['answer', 'time-out']);
     near.destroy();

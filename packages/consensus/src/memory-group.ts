@@ -47,7 +47,7 @@ export class MemoryGroup<Message> {
 
   /** Advances time in steps of 10 ms, and delivers all messages after each step. */
   run(durationMs: number): void {
-    for (const end = this.#now + durationMs; this.#now < end; ) {
+    for (const end = this.#now + durationMs; this.#now < end;) {
       this.#now += TICK_MS;
       for (const { host } of this.#living()) host.replica.step({ kind: 'tick', now: this.#now });
       this.deliver();

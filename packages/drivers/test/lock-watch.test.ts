@@ -52,7 +52,7 @@ function compete(id: bigint, granted: number, name = 'jobs/nightly'): void {
 }
 
 async function pass(seconds: number, renewing: readonly bigint[]): Promise<void> {
-  for (const end = now + seconds * 1000; now < end; ) {
+  for (const end = now + seconds * 1000; now < end;) {
     now += 15_000;
     for (const id of renewing) leases.get(id)!.renewedAt = now - 5000;
     await watch.look();

@@ -113,7 +113,7 @@ export function decodeLease(key: Uint8Array, record: Uint8Array): SnapshotLease 
   if (key.length !== 8) throw new MalformedBytesError('the id of a lease has eight bytes');
   let ttl = 0;
   // Every field of a lease is a varint with a tag of one byte.
-  for (let at = 0; at < record.length; ) {
+  for (let at = 0; at < record.length;) {
     const tag = record[at++]!;
     let value = 0;
     for (let factor = 1, more = true; more; factor *= 0x80) {

@@ -114,7 +114,7 @@ export function newPeer(
 
 function parse(bytes: Buffer): readonly SentFrame[] {
   const frames: SentFrame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 9 + bytes.readUIntBE(at, 3);
     frames.push({
       type: bytes[at + 3]!,

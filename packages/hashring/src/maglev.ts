@@ -96,7 +96,7 @@ function fillTable(nodes: readonly HashNode[], size: number): Uint32Array {
       return { id: seat, index, place: high % size, skip: 1 + (low % (size - 1)), pace: weight / heaviest, due: 0 };
     })
     .sort(byId);
-  for (let filled = 0; ; ) {
+  for (let filled = 0; ;) {
     for (const turn of turns) {
       turn.due += turn.pace;
       if (turn.due < 1) continue;

@@ -51,7 +51,7 @@ export class Points {
     for (const [at, packed] of sorted.entries()) {
       const position = Math.floor(packed / INDEX_SPAN);
       this.#words[at] = this.#wordOf(position, packed - position * INDEX_SPAN);
-      for (const own = position >>> (32 - this.#topBits); bucket < own; ) this.#starts[++bucket] = at;
+      for (const own = position >>> (32 - this.#topBits); bucket < own;) this.#starts[++bucket] = at;
     }
     this.#starts.fill(sorted.length, bucket + 1);
     this.#words[sorted.length] = this.ownerAt(0);

@@ -41,7 +41,7 @@ export function placeEvenly(hash: ConsistentHash, keys: Iterable<string>, policy
 function spreadFirstNodes(keys: ReadonlyMap<string, string[]>): Replicas {
   const counts = new Map([...keys.values()].flat().map((id) => [id, 0]));
   for (const [first] of keys.values()) add(counts, first!, 1);
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const placed of keys.values()) {
       const at = placed.findIndex((id) => counts.get(id)! + 1 < counts.get(placed[0]!)!);

@@ -50,7 +50,7 @@ export class Deletion {
   *#deleteInterval(interval: KeyInterval): Work<void> {
     const scan = new KeyScan(this.#writer.readView, interval, this.#writer.main);
     try {
-      for (let ended = false; !ended; ) {
+      for (let ended = false; !ended;) {
         const batch: Found[] = [];
         while (!ended && batch.length < KEYS_PER_BATCH) {
           const step = scan.step();

@@ -163,7 +163,7 @@ export const isSameItem = (view: DataView, left: number, right: number): boolean
 function compareItems(view: DataView, left: number, right: number): number {
   const leftLength = view.getInt32(left);
   const rightLength = view.getInt32(right);
-  const end = KEY_AT + (leftLength < rightLength ? leftLength : rightLength);
+  const end = KEY_AT + Math.min(leftLength, rightLength);
   for (let at = KEY_AT; at < end; at += 4) {
     const leftWord = view.getUint32(left + at);
     const rightWord = view.getUint32(right + at);

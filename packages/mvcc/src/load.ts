@@ -36,8 +36,7 @@ export interface LoadSource extends HistoryState {
 }
 
 export type LoadOutcome =
-  | { readonly ok: true; readonly keys: number; readonly versions: number }
-  | { readonly ok: false; readonly error: unknown };
+  { readonly ok: true; readonly keys: number; readonly versions: number } | { readonly ok: false; readonly error: unknown };
 
 /** The builder is drained after this much. */
 const BYTES_PER_STEP = 1024 * 1024;

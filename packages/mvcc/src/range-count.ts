@@ -125,6 +125,7 @@ const seenBy = (scans: readonly BlockScan[]): number => scans.reduce((sum, { see
 const isBelow = (key: string, end: string | undefined): boolean => end === undefined || key < end;
 
 const overlap = (left: KeyInterval, right: KeyInterval): KeyInterval => ({
+  // biome-ignore lint/complexity/useMathMinMax: they are strings
   from: left.from > right.from ? left.from : right.from,
   to: left.to !== undefined && isBelow(left.to, right.to) ? left.to : right.to,
 });

@@ -32,7 +32,7 @@ it('a step handles little more than it was asked to', () => {
     return byRank(left, right);
   });
   let most = 0;
-  for (let sorted: Item[] | undefined; sorted === undefined; ) {
+  for (let sorted: Item[] | undefined; sorted === undefined;) {
     compared = 0;
     sorted = sort.step(500);
     most = Math.max(most, compared);

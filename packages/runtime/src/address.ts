@@ -2,8 +2,7 @@
 // for TLS, which the simulator does not model.
 
 export type Address =
-  | { readonly kind: 'tcp'; readonly host: string; readonly port: number }
-  | { readonly kind: 'unix'; readonly path: string };
+  { readonly kind: 'tcp'; readonly host: string; readonly port: number } | { readonly kind: 'unix'; readonly path: string };
 
 /** A host may be named `tls`, so the prefix counts only before a whole address. */
 const TLS_PREFIX = /^tls:(?=.*:)/;

@@ -131,7 +131,7 @@ export class SimulatedMembers {
   }
 
   #runUntil(what: string, holds: () => boolean): void {
-    for (const deadline = this.#world.now + WAIT_MS_MAX; !holds(); )
+    for (const deadline = this.#world.now + WAIT_MS_MAX; !holds();)
       assert(this.#world.step() && this.#world.now < deadline, what);
   }
 }

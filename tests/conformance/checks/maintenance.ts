@@ -120,7 +120,7 @@ export function maintenanceChecks({ check, since, wholeCluster, ownServers }: Ch
     await t.put('a', 'x'.repeat(300_000));
     const stream = t.stream('Snapshot').send({}).halfClose();
     const blobs: Buffer[] = [];
-    for (let remaining = -1; remaining !== 0; ) {
+    for (let remaining = -1; remaining !== 0;) {
       const { blob, remaining_bytes } = await stream.next();
       if (remaining > 0) expect(remaining_bytes).toBe(remaining - blob.length);
       remaining = remaining_bytes;

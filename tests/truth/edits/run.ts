@@ -157,7 +157,7 @@ class EditRun {
   async #awaitHealth(): Promise<void> {
     const { world } = this;
     const expected = /"(pidFile|proxy)":"/.test(readFileSync(this.#path, 'utf8')) ? /^(revision|proxy)/ : /^revision/;
-    for (const deadline = world.now() + HEALTHY_WITHIN_MS; ; ) {
+    for (const deadline = world.now() + HEALTHY_WITHIN_MS; ;) {
       await world.wait(1500);
       const statuses = await Promise.all(this.#plan.hosts.map((host) => world.status(host)));
       const ill = statuses

@@ -12,7 +12,7 @@ export class ChunkReader {
   /** Returns fewer bytes only at the end of the stream. */
   async peek(length: number): Promise<Buffer> {
     const parts: Uint8Array[] = [this.#held];
-    for (let bytes = this.#held.length; bytes < length; ) {
+    for (let bytes = this.#held.length; bytes < length;) {
       const { done, value } = await this.#chunks.next();
       if (done) break;
       parts.push(value);

@@ -54,7 +54,7 @@ export function writeRecord(writer: ByteWriter, record: LogRecord): void {
 /** Keys and values are views of the bytes. */
 export function readRecords(bytes: Uint8Array): LogRecord[] {
   const records: LogRecord[] = [];
-  for (const reader = new ByteReader(bytes); reader.remaining > 0; ) records.push(readRecord(reader));
+  for (const reader = new ByteReader(bytes); reader.remaining > 0;) records.push(readRecord(reader));
   return records;
 }
 

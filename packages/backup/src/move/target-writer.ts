@@ -40,7 +40,7 @@ export class TargetWriter {
 
   /** Throws Misaligned if the target must be examined before anything more is written. */
   async apply(revisions: readonly Revision[], signal: AbortSignal): Promise<void> {
-    for (let at = 0; at < revisions.length; ) {
+    for (let at = 0; at < revisions.length;) {
       signal.throwIfAborted();
       const chain = chainOf(revisions.slice(at, at + this.#inFlight), this.position.target);
       const applied = chain.length > 1 ? await this.#applyChain(chain) : 0;

@@ -102,7 +102,7 @@ async function sampleKeys(
   const knownAt = (key: Sampled): number => (key.revision <= revision ? key.revision : key.createRevision);
   const range = { rangeEnd: FIRST_KEY, revision: state === 'as they were' ? revision : 0 };
   let sample: readonly Sampled[] = [];
-  for (let [key, limit] = [FIRST_KEY, PAGE_KEYS.first]; ; ) {
+  for (let [key, limit] = [FIRST_KEY, PAGE_KEYS.first]; ;) {
     const { kvs, more } = await client.kv.range({ ...range, key, limit }, { signal, timeoutMs: SCAN_TIMEOUT_MS });
     const existed = kvs.filter(({ createRevision }) => createRevision <= revision).map((kv) => sampled(kv, kv.modRevision));
     sample = [...sample, ...existed].sort((a, b) => knownAt(b) - knownAt(a)).slice(0, SAMPLE_KEYS);

@@ -10,7 +10,7 @@ import { jsonDocument } from '../output/json.js';
 import { sanitize } from '../output/sanitize.js';
 import { createTerminal } from '../output/terminal.js';
 
-export const FILE_DEFAULT = 'reknit.yaml';
+const FILE_DEFAULT = 'reknit.yaml';
 
 interface CheckOptions {
   readonly json?: boolean;

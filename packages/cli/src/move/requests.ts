@@ -8,8 +8,7 @@ import { createNodeDisk, replaceNodeFile } from '@reknit/runtime/node';
 import { EXIT, type ExitCode } from '../exit-codes.js';
 
 export type Answer =
-  | { readonly result: MoveResult }
-  | { readonly problem: string; readonly cure: string; readonly exitCode: ExitCode };
+  { readonly result: MoveResult } | { readonly problem: string; readonly cure: string; readonly exitCode: ExitCode };
 
 interface Request {
   /** The process that waits for the answer. */

@@ -51,7 +51,7 @@ function openSlots(state: PaxosState, candidate: Candidate): ReadonlyMap<Index, 
     if (slot.ballot! >= least && acceptedLater(slot, open.get(slot.index))) open.set(slot.index, slot);
   };
   for (const slot of candidate.reported.values()) take(slot);
-  for (let after: Index | undefined = commit; after !== undefined; ) {
+  for (let after: Index | undefined = commit; after !== undefined;) {
     const { slots, unreadable }: SlotPage = log.readAbove(after, Number.POSITIVE_INFINITY);
     slots.forEach(take);
     if (unreadable !== undefined && !isToldOf(state, candidate, unreadable, least)) return 'unreadable';

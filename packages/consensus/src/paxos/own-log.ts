@@ -36,7 +36,7 @@ export function forgetStopSignsThrough(state: Filling, index: Index): void {
   if (state.stopSign === undefined || state.stopSign > index) return;
   state.stopSign = undefined;
   // The search continues past unreadable slots.
-  for (let after: Index | undefined = index; after !== undefined && state.stopSign === undefined; ) {
+  for (let after: Index | undefined = index; after !== undefined && state.stopSign === undefined;) {
     const { slots, unreadable }: SlotPage = state.log.readAbove(after, Number.POSITIVE_INFINITY);
     state.stopSign = slots.find(({ kind }) => kind === 'stop-sign')?.index;
     after = unreadable;

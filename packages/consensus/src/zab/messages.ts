@@ -131,17 +131,7 @@ export interface Ack {
 }
 
 type OwnMessage =
-  | PreVote
-  | NewEpoch
-  | LeaderInfo
-  | AckEpoch
-  | RefuseEpoch
-  | FollowerInfo
-  | Diff
-  | NewLeader
-  | Propose
-  | Commit
-  | Ack;
+  PreVote | NewEpoch | LeaderInfo | AckEpoch | RefuseEpoch | FollowerInfo | Diff | NewLeader | Propose | Commit | Ack;
 
 export type ZabMessage = OwnMessage | SharedMessage;
 

@@ -102,7 +102,7 @@ export class UniqueWrites {
     this.#counted = end;
     const repeated: string[] = [];
     let applied = 0;
-    for (let key = keyOf(first), more = first < end; more; ) {
+    for (let key = keyOf(first), more = first < end; more;) {
       const page = await kv.range({ key, rangeEnd, limit: PAGE, keysOnly: true });
       for (const { key: found, version } of page.kvs) if (version > 1) repeated.push(Buffer.from(found).toString());
       applied += page.kvs.length;

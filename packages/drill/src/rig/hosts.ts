@@ -68,7 +68,7 @@ export class Hosts<Name extends string = string> {
   freeze(host: Name, command?: RegExp): Undo {
     const frozen: number[] = [];
     // A process may fork until it is stopped.
-    for (let pids = this.pids(host, command); pids.length > 0; ) {
+    for (let pids = this.pids(host, command); pids.length > 0;) {
       for (const pid of pids) killQuietly(pid, 'SIGSTOP');
       frozen.push(...pids);
       pids = this.pids(host, command).filter((pid) => !frozen.includes(pid));

@@ -92,7 +92,7 @@ async function readInSlices(path: string): Promise<string> {
   const page = Buffer.allocUnsafe(PAGE_BYTES);
   let text = '';
   try {
-    for (let turnAt = 0, length = 1; length > 0 && text.length < TABLE_BYTES_MAX; ) {
+    for (let turnAt = 0, length = 1; length > 0 && text.length < TABLE_BYTES_MAX;) {
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
       length = readSync(file, page);
       text += page.toString('latin1', 0, length);

@@ -106,7 +106,7 @@ async function copyFile({ from, to, onCopied }: Copy): Promise<void> {
   try {
     const stats = await source.stat();
     const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, stats.size + 1));
-    for (let copied = 0; ; ) {
+    for (let copied = 0; ;) {
       const { bytesRead } = await source.read(chunk, 0, chunk.length);
       if (bytesRead === 0) break;
       await target.writeFile(chunk.subarray(0, bytesRead));

@@ -14,9 +14,7 @@ import { type CallRequest, type DescribeRequest, type Description, oneLine, type
 
 export type ModuleCall = CallRequest & { readonly id: number };
 export type ModuleMessage =
-  | { readonly loaded: true }
-  | { readonly failure: string }
-  | { readonly id: number; readonly answer: ProbeAnswer };
+  { readonly loaded: true } | { readonly failure: string } | { readonly id: number; readonly answer: ProbeAnswer };
 
 const MAIN = new URL('module-main.js', import.meta.url);
 /** The time to load a module, and the time by which a call may be overdue before its process counts as hung. */

@@ -74,7 +74,7 @@ export function withDescendants<Known extends ProcessIdentity>(
   candidates: readonly ProcessEntry[],
 ): readonly (Known | ProcessEntry)[] {
   const found = new Map<number, Known | ProcessEntry>(entries.map((entry) => [entry.pid, entry]));
-  for (let before = 0; found.size > before; ) {
+  for (let before = 0; found.size > before;) {
     before = found.size;
     for (const each of candidates) if (found.has(each.parent) || found.has(each.session)) found.set(each.pid, each);
   }

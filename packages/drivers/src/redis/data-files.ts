@@ -75,7 +75,7 @@ function auxiliaryNumber(bytes: Buffer, name: string): number | undefined {
 
 function auxiliaryField(bytes: Buffer, name: string): string | undefined {
   if (!isSnapshot(bytes)) return undefined;
-  for (let at = HEADER_BYTES; bytes[at] === AUXILIARY_FIELD; ) {
+  for (let at = HEADER_BYTES; bytes[at] === AUXILIARY_FIELD;) {
     const value = afterString(bytes, at + 1);
     const end = afterString(bytes, value);
     if (bytes.toString('latin1', at + 2, value) === name && end < bytes.length)

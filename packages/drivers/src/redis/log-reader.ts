@@ -85,7 +85,7 @@ class Log {
   }
 
   async hasCommandFrom(from: number): Promise<boolean> {
-    for (let at = from; at < this.#size; ) {
+    for (let at = from; at < this.#size;) {
       if (!this.#covers(at)) await this.#moveTo(at);
       const found = this.#window.indexOf(COUNT, at - this.#start);
       at = this.#start + (found < 0 ? this.#window.length : found);

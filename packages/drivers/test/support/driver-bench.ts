@@ -60,7 +60,7 @@ export function launch(driver: Driver, subject: string, token: string): Started 
 }
 
 export async function ready(driver: Driver, subject: string = SUBJECT): Promise<Boot> {
-  for (const end = Date.now() + READY_WITHIN_MS; Date.now() < end; ) {
+  for (const end = Date.now() + READY_WITHIN_MS; Date.now() < end;) {
     const boot = await driver.identify(subject, 500);
     if (boot !== undefined) return boot;
     await new Promise((resolve) => setTimeout(resolve, 10));

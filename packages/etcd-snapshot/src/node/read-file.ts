@@ -64,7 +64,7 @@ function openFile(path: string): ReadableFile & { close(): void } {
 
 function readFully(descriptor: number, position: number, length: number): Uint8Array {
   const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const read = readSync(descriptor, bytes, at, length - at, position + at);
     if (read === 0) throw new SnapshotFileError('truncated', 'the snapshot became shorter while it was read', 'try again');
     at += read;

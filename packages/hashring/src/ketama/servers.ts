@@ -12,9 +12,7 @@ export interface ServerAddress {
 }
 /** `'a:1'`, a list of such, a list of addresses, or an object from servers to weights or to configurations. */
 export type Servers =
-  | string
-  | readonly (string | ServerAddress)[]
-  | Readonly<Record<string, number | string | Partial<ServerConfig>>>;
+  string | readonly (string | ServerAddress)[] | Readonly<Record<string, number | string | Partial<ServerConfig>>>;
 
 export interface Server {
   readonly host: string;

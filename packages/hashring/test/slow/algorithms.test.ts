@@ -221,7 +221,7 @@ test('the deviation of a ring is the square root of (1 - 1/n) / V', () => {
 /** The loop of Lamping and Veach in 64-bit integers, which `jump` computes in halves. */
 function jumpInBigInts(key: bigint, buckets: number): number {
   let bucket = -1;
-  for (let next = 0, state = key; next < buckets; ) {
+  for (let next = 0, state = key; next < buckets;) {
     bucket = next;
     state = BigInt.asUintN(64, state * 2862933555777941757n + 1n);
     next = Math.floor((bucket + 1) * (2 ** 31 / Number((state >> 33n) + 1n)));

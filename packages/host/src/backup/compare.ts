@@ -97,7 +97,7 @@ const countKeys = async (client: Client, revision: number, options: CallOptions)
 async function digestKeys(client: Client, revision: number, options: CallOptions): Promise<string> {
   const digest = createHash('sha256');
   let from: Uint8Array = Uint8Array.of(0);
-  for (let limit = PAGE_KEYS.first; ; ) {
+  for (let limit = PAGE_KEYS.first; ;) {
     const { kvs, more } = await client.kv.range({ key: from, rangeEnd: '\0', revision, limit }, options);
     let bytes = 1;
     for (const { key, value, createRevision, modRevision, version, lease } of kvs) {

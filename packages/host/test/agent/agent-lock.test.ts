@@ -39,7 +39,7 @@ const take = (): Promise<string> =>
   );
 
 async function advance(ms: number): Promise<void> {
-  for (const end = world.now + ms; world.now < end; ) {
+  for (const end = world.now + ms; world.now < end;) {
     world.run(world.now + 10);
     for (let turn = 0; turn < 10; turn++) await Promise.resolve();
   }

@@ -102,7 +102,7 @@ export class WatchHub {
     if (!this.#hasHistoryToRead) return 'done';
     if (this.#paused.length > 0) this.#resumeFirst();
     if (this.#paused.length === 0 && this.#deferred.length > 0) this.#readHistory(this.#deferred.shift()!, RECORDS_PER_SLICE);
-    for (let left = RECORDS_PER_SLICE; left > 0; ) left -= this.#catchUpFirst(left);
+    for (let left = RECORDS_PER_SLICE; left > 0;) left -= this.#catchUpFirst(left);
     this.#settle();
     return this.#hasHistoryToRead ? 'more' : 'done';
   }

@@ -33,7 +33,7 @@ function flushNow(space: KeySpace, home: CrashingHome): void {
 function compactNow(space: KeySpace, home: CrashingHome): void {
   space.compact(space.revision);
   flushNow(space, home);
-  for (const job = space.compactionJob(); job !== undefined && job.step() === undefined; ) home.settle();
+  for (const job = space.compactionJob(); job !== undefined && job.step() === undefined;) home.settle();
 }
 
 test('a key reads as its range does, at any revision and whatever is flushed, compacted or restarted when', () => {

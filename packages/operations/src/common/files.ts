@@ -15,7 +15,7 @@ const BLOCK_BYTES = 64 * 1024;
 /** Journals and log segments are preallocated, so zeroes follow what was written. */
 export function writtenSize(descriptor: number, size: number): number {
   const block = Buffer.alloc(BLOCK_BYTES);
-  for (let end = size; end > 0; ) {
+  for (let end = size; end > 0;) {
     const begin = Math.max(0, end - block.length);
     const length = readSync(descriptor, block, 0, end - begin, begin);
     for (let at = length; at > 0; at--) if (block[at - 1] !== 0) return begin + at;

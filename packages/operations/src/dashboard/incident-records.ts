@@ -102,7 +102,7 @@ export class IncidentRecords {
     const entries: Entry[] = [];
     // The prefix ends with "/", and "0" is the next character.
     const rangeEnd = `${this.#prefix.slice(0, -1)}0`;
-    for (let key = utf8Encode(this.#prefix); ; ) {
+    for (let key = utf8Encode(this.#prefix); ;) {
       const { kvs, more } = await this.#client.kv.range({ key, rangeEnd, limit: PAGE_KEYS, keysOnly: true });
       entries.push(...kvs.map((kv) => entryOf(utf8Decode(kv.key).slice(this.#prefix.length))));
       const last = kvs.at(-1);

@@ -77,7 +77,7 @@ export const readKeyHistory = (
     const { kv } = keyspace === 'default' ? client : client.keyspace(keyspace);
     const key = Buffer.from(id, 'base64url');
     const versions: KeyHistory['versions'][number][] = [];
-    for (let next = before; ; ) {
+    for (let next = before; ;) {
       if (versions.length === VERSIONS_MAX) return { versions, next, isCompacted: false };
       const answer = await kv.range({ key, revision: next === undefined ? 0 : next - 1 }).catch((error: unknown) => {
         if (error instanceof EtcdError && error.message.includes('compacted')) return undefined;

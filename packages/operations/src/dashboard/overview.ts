@@ -74,7 +74,7 @@ export class Overviews {
     });
     try {
       stream.open();
-      for (let sent = { at: 0, content: '' }; !stream.signal.aborted; ) {
+      for (let sent = { at: 0, content: '' }; !stream.signal.aborted;) {
         hasEvent = false;
         const overview = await this.#shared();
         const next = { at: performance.now(), content: JSON.stringify(overview, withoutTimes) };

@@ -27,7 +27,7 @@ const LINE_CHARACTERS_MAX = 65_536;
 export function samplesNamed(page: string, name: string): Samples {
   const samples: Sample[] = [];
   let malformed = 0;
-  for (let start = 0; start < page.length; ) {
+  for (let start = 0; start < page.length;) {
     const newline = page.indexOf('\n', start);
     const end = newline === -1 ? page.length : newline;
     if (page.startsWith(name, start) && endsName(page.charAt(start + name.length))) {

@@ -65,8 +65,7 @@ export interface StateHash {
 }
 
 export type PutIf =
-  | { readonly written: true; readonly modRevision: number }
-  | { readonly written: false; readonly current: KeyValue | undefined };
+  { readonly written: true; readonly modRevision: number } | { readonly written: false; readonly current: KeyValue | undefined };
 
 export type StoreErrorKind =
   /** The call certainly had no effect. */

@@ -5,15 +5,7 @@ import type { SubjectStatus } from './status.js';
 
 /** `stopped` was asked for, and `down` was not. The reason stands beside the word. */
 export type Standing =
-  | 'starting'
-  | 'running'
-  | 'degraded'
-  | 'stopping'
-  | 'stopped'
-  | 'down'
-  | 'finished'
-  | 'elsewhere'
-  | 'removed';
+  'starting' | 'running' | 'degraded' | 'stopping' | 'stopped' | 'down' | 'finished' | 'elsewhere' | 'removed';
 
 const STANDINGS: Readonly<Record<StateName, Standing>> = {
   new: 'starting',

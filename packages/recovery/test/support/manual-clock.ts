@@ -71,7 +71,7 @@ export class ManualClock implements Clock {
 
   #countAfter(at: number): number {
     let low = 0;
-    for (let high = this.#waiting.length; low < high; ) {
+    for (let high = this.#waiting.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#waiting[middle]!.at > at) low = middle + 1;
       else high = middle;

@@ -12,8 +12,7 @@ const PAUSE_MS = { first: 100, max: 2000 };
 const CONNECT_WITHIN_MS: Millis = 2000;
 
 export type NameCheck =
-  | { readonly ok: true; readonly addresses: readonly string[] }
-  | { readonly ok: false; readonly problem: string };
+  { readonly ok: true; readonly addresses: readonly string[] } | { readonly ok: false; readonly problem: string };
 
 const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
 

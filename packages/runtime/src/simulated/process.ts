@@ -18,9 +18,7 @@ export class ProcessEndedError extends Error {
 export type PeersSee = 'ended' | 'silent';
 
 type State =
-  | { readonly kind: 'running' }
-  | { readonly kind: 'stopped'; readonly held: ProcessEvent[] }
-  | { readonly kind: 'ended' };
+  { readonly kind: 'running' } | { readonly kind: 'stopped'; readonly held: ProcessEvent[] } | { readonly kind: 'ended' };
 
 const RUNNING: State = { kind: 'running' };
 const ENDED: State = { kind: 'ended' };

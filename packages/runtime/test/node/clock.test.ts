@@ -23,7 +23,7 @@ test('after a stall timers come in their order, once what lies in the sockets wa
       resolve();
     });
     near.write('at hand');
-    for (const end = clock.now() + STALL_MS; clock.now() < end; );
+    for (const end = clock.now() + STALL_MS; clock.now() < end;);
   });
   expect(seen).toEqual(['data', 'first', 'second']);
   near.destroy();

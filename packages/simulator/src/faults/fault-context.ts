@@ -8,12 +8,7 @@ import type { FigureEight } from './figure-eight.js';
 import type { ShortReigns } from './short-reigns.js';
 
 export type ConfigurationChange =
-  | 'protocolSwitches'
-  | 'membersAdded'
-  | 'membersRemoved'
-  | 'learnersPromoted'
-  | 'membersReplaced'
-  | 'plansCancelled';
+  'protocolSwitches' | 'membersAdded' | 'membersRemoved' | 'learnersPromoted' | 'membersReplaced' | 'plansCancelled';
 
 /** The state that all events of a run share. */
 export interface FaultEnvironment {

@@ -104,7 +104,7 @@ class Shrinker implements Shrunk {
   #fewer<T>(what: string, all: readonly T[], change: (kept: readonly T[]) => Partial<SimulationOptions>): void {
     let kept = all;
     for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-      for (let at = 0; at < kept.length; ) {
+      for (let at = 0; at < kept.length;) {
         const rest = [...kept.slice(0, at), ...kept.slice(at + size)];
         if (this.#try(what, change(rest))) kept = rest;
         else at += size;

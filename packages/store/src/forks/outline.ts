@@ -73,7 +73,7 @@ export function differenceOf(left: Outline, right: Outline): Difference {
 
 /** Yields the pairs of marks that describe a common index, in the order of the log. */
 function* overlapping(left: readonly Mark[], right: readonly Mark[]): Generator<readonly [Mark, Mark]> {
-  for (let [l, r] = [0, 0]; l < left.length && r < right.length; ) {
+  for (let [l, r] = [0, 0]; l < left.length && r < right.length;) {
     const nextLeft = left[l + 1]?.index ?? Number.POSITIVE_INFINITY;
     const nextRight = right[r + 1]?.index ?? Number.POSITIVE_INFINITY;
     if (left[l]!.index < nextRight && right[r]!.index < nextLeft) yield [left[l]!, right[r]!];

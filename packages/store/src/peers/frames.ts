@@ -81,7 +81,7 @@ function branchOf(high: number, low: number): string {
 
 /** Calls back with each part of the rest of a frame: its kind and a reader over exactly its bytes. */
 export function readParts(frame: Uint8Array, from: number, onPart: (kind: number, reader: ByteReader) => void): void {
-  for (let at = from; at < frame.length; ) {
+  for (let at = from; at < frame.length;) {
     const head = new ByteReader(frame, at);
     const kind = head.u8();
     const length = head.u32();

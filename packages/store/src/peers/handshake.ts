@@ -46,15 +46,7 @@ export interface Introduction {
 }
 
 export type RefusalReason =
-  | 'version'
-  | 'cluster'
-  | 'not-me'
-  | 'unknown-member'
-  | 'secret'
-  | 'incarnation'
-  | 'removed'
-  | 'duplicate'
-  | 'not-ready';
+  'version' | 'cluster' | 'not-me' | 'unknown-member' | 'secret' | 'incarnation' | 'removed' | 'duplicate' | 'not-ready';
 
 /** The first frame says what the session is for. */
 export type HelloKind = 'hello' | 'copy-hello';

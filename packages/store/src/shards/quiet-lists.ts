@@ -76,7 +76,7 @@ export class QuietLists {
       return;
     }
     const positions = new Map<GroupId, Position>();
-    for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+    for (const reader = new ByteReader(bytes); reader.remaining > 0;) {
       const { group, branch, epoch } = readAddress(reader);
       positions.set(group, { group, branch, epoch, round: reader.u64(), commit: reader.u64() });
     }

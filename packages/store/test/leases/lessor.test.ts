@@ -27,7 +27,7 @@ function setUp(...held: readonly Lease[]) {
     },
   });
   const pass = (milliseconds: number): void => {
-    for (const end = world.now + milliseconds; world.now < end; ) lessor.tick((world.now += 10));
+    for (const end = world.now + milliseconds; world.now < end;) lessor.tick((world.now += 10));
   };
   return { lessor, barriers, expired, world, pass };
 }

@@ -41,7 +41,7 @@ const domainsOf = (table: ShardTable): readonly number[] =>
 function settle(from: Configuration, lost: readonly NodeId[] = [], reportOf: ReportOf = reports()) {
   const view = { rebuildAfter: 1, silentFor: (id: NodeId) => (lost.includes(id) ? 1 : undefined), reportOf };
   const moves: Move[] = [];
-  for (let now = from; ; ) {
+  for (let now = from; ;) {
     const table = rebalance(now, view);
     if (table === now.shards) return { now, moves };
     const begun = [...shardsOf(table)].flatMap(({ shard }) => shard.move ?? []);

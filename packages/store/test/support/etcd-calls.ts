@@ -10,8 +10,7 @@ export const text = (value: Uint8Array): string => new TextDecoder().decode(valu
 export const ALL: Uint8Array = new Uint8Array([0]);
 
 export type Result<T> =
-  | { readonly value: T; readonly failure?: undefined }
-  | { readonly value?: undefined; readonly failure: Failure };
+  { readonly value: T; readonly failure?: undefined } | { readonly value?: undefined; readonly failure: Failure };
 
 /** One client of one member; each call runs the world until it is answered. */
 export class EtcdCalls {

@@ -144,7 +144,7 @@ function deposed(): World {
 }
 
 function stabilizeBetween(world: World, left: NodeId, right: NodeId): void {
-  for (let moved = true; moved; ) {
+  for (let moved = true; moved;) {
     moved = world.deliver(left, right) || world.deliver(right, left);
     world.storeAll(left);
     world.storeAll(right);

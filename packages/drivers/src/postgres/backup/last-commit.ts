@@ -61,7 +61,7 @@ export async function lastCommitBefore(job: PlaceJob, search: Search): Promise<n
 async function segmentsAround(job: PlaceJob, { repository, segments, micros }: Search): Promise<readonly string[]> {
   let [first, last] = [0, segments.length - 1];
   // The segments from `end` to `last` are known to have no commit.
-  for (let end = last; end - first > 1; ) {
+  for (let end = last; end - first > 1;) {
     const middle = Math.floor((first + end) / 2);
     let at = middle - 1;
     let found: number | undefined;

@@ -82,7 +82,7 @@ export async function withScratchServer(files: RestoredFiles, recovery: Recovery
   layout.write(access, `local all ${AGENT_USER} trust\n`);
   // The settings of an extension may hold a secret, so they stay off the command line.
   layout.write(alterSystem, settingsText(settingsOfDatabase(files)));
-  for (let limits = await limitsOf(files); ; ) {
+  for (let limits = await limitsOf(files); ;) {
     try {
       await serve(files, { ...recovery, settings: { hba_file: access, ...limits, ...SETTINGS, ...recovery.settings } }, work);
       break;

@@ -66,7 +66,7 @@ async function readAnswer({ body }: Response): Promise<string> {
   const reader = body.getReader();
   const timer = setTimeout(() => void reader.cancel().catch(() => undefined), ANSWER_TIMEOUT_MS);
   const chunks: Uint8Array[] = [];
-  for (let bytes = 0; bytes < ANSWER_BYTES_MAX; ) {
+  for (let bytes = 0; bytes < ANSWER_BYTES_MAX;) {
     const chunk: Uint8Array | undefined = (await reader.read().catch(() => undefined))?.value;
     if (chunk === undefined) break;
     chunks.push(chunk);

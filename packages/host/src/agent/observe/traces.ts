@@ -83,7 +83,7 @@ class ComputedIds {
 }
 
 const digest = (text: string): string => createHash('sha256').update(text).digest('hex');
-export const traceIdOf = (incident: string): string => digest(incident).slice(0, 32);
+const traceIdOf = (incident: string): string => digest(incident).slice(0, 32);
 const spanIdOf = (incident: string, path: string): string => digest(`${incident}|${path}`).slice(0, 16);
 const pathOf = (chapter: number): string => `chapter ${chapter}`;
 

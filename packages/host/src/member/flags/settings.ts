@@ -97,8 +97,7 @@ export interface AuthSettings {
 }
 
 export type CompactionSettings =
-  | { readonly mode: 'periodic'; readonly retention: Millis }
-  | { readonly mode: 'revision'; readonly revisions: number };
+  { readonly mode: 'periodic'; readonly retention: Millis } | { readonly mode: 'revision'; readonly revisions: number };
 
 export interface CorruptionCheckSettings {
   readonly atStart: boolean;

@@ -53,7 +53,7 @@ export class FileOutput {
   /** After a failure the bytes are dropped. */
   add(bytes: Uint8Array): void {
     this.#added += bytes.length;
-    for (let rest = bytes; this.#failure === undefined; ) {
+    for (let rest = bytes; this.#failure === undefined;) {
       const room = this.#buffer.length - this.#used;
       copyBytes(this.#buffer, rest.length <= room ? rest : rest.subarray(0, room), this.#used);
       this.#used += Math.min(room, rest.length);
@@ -122,7 +122,7 @@ export class FileOutput {
   #release(bytes: number): void {
     this.#written += bytes;
     if (!this.#durable) this.#synced = this.#written;
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const first = this.#full.shift()!;
       if (first.length > left) this.#full.unshift(first.subarray(left));
       else this.#free.push(new Uint8Array(first.buffer));

@@ -105,7 +105,7 @@ describe.each(cases)('ranges on $name, data in $place', ({ newHome, place }) => 
       granted(await finish(space.rangeJob(rangeOf({ key, rangeEnd: '\0', revision: at, limit: 1 }))));
     const { revision } = space;
     const seen: unknown[] = [];
-    for (let key = '\0', more = true; more; ) {
+    for (let key = '\0', more = true; more;) {
       const { kvs, count, more: goesOn } = await page(key, revision);
       seen.push([keysOf({ kvs, count, more: goesOn }).join(), count, goesOn]);
       key = `${text(kvs[0]!.key)}\0`;

@@ -68,7 +68,7 @@ export async function listIncidents(client: Pick<Client, 'kv'>, prefix: string, 
   const begin = utf8Encode(prefix + INCIDENT_PREFIX + (wanted.id ?? ''));
   const rangeEnd = behindPrefix(begin);
   let listed: Listed = { total: 0, incidents: [] };
-  for (let key = begin; ; ) {
+  for (let key = begin; ;) {
     const { kvs, more } = await client.kv.range({ key, rangeEnd, limit: PAGE_RECORDS });
     // A record that a later version wrote decodes to undefined.
     const page = kvs.map(({ value }) => decodeIncident(utf8Decode(value))).filter((incident) => incident !== undefined);

@@ -259,8 +259,7 @@ export type Lane = 'driver' | 'store' | 'lease' | 'watchdog' | 'client' | 'inspe
 
 /** A command that fails may still have had its effect. */
 export type Outcome<Result = unknown> =
-  | { readonly result: Result }
-  | { readonly error: string; readonly code?: string | undefined };
+  { readonly result: Result } | { readonly error: string; readonly code?: string | undefined };
 
 export type Input =
   /** Time has passed, or the view has changed. */

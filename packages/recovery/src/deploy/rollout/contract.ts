@@ -31,8 +31,7 @@ export interface ApplyAnswer {
 export type Response = ApplyAnswer | { readonly refusal: string };
 
 export type Exit =
-  | { readonly kind: 'ended'; readonly exit: ProcessEnd['exit'] }
-  | { readonly kind: 'not-started'; readonly cause: string };
+  { readonly kind: 'ended'; readonly exit: ProcessEnd['exit'] } | { readonly kind: 'not-started'; readonly cause: string };
 
 /** What the controller tells the machine of a host. `backAgoMs` says how long ago instances of any host came back. */
 export type FleetInput =

@@ -5,16 +5,7 @@ import type { BaseFact } from '../../model/base-facts.js';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
 
 export type ConditionKind =
-  | 'host'
-  | 'component'
-  | 'member'
-  | 'store'
-  | 'keyspace'
-  | 'backup'
-  | 'certificates'
-  | 'revision'
-  | 'proxy'
-  | 'agent';
+  'host' | 'component' | 'member' | 'store' | 'keyspace' | 'backup' | 'certificates' | 'revision' | 'proxy' | 'agent';
 
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';

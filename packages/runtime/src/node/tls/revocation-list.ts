@@ -84,7 +84,7 @@ function contentOf(value: DerValue | undefined, tag: number): Buffer {
 
 function valuesIn(bytes: Buffer): DerValue[] {
   const values: DerValue[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes.readUInt8(at + 1);
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;
     const start = at + 2 + lengthBytes;

@@ -52,7 +52,7 @@ class User {
 }
 
 function runUntil({ world }: Cluster, condition: () => boolean): void {
-  for (const end = world.now + 60_000; !condition() && world.now < end; ) world.run(world.now + 50);
+  for (const end = world.now + 60_000; !condition() && world.now < end;) world.run(world.now + 50);
   expect(condition()).toBe(true);
 }
 

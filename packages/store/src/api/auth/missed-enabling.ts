@@ -30,7 +30,7 @@ export function mayHaveMissedEnabling(member: GuardedMember): boolean {
 /** Returns the last unapplied entry that changes users, or 0. */
 function lastAuthIndex({ log, space }: Group): number {
   let last = 0;
-  for (let next = Math.max(space.applied.index, log.base.index) + 1; next <= log.lastIndex; ) {
+  for (let next = Math.max(space.applied.index, log.base.index) + 1; next <= log.lastIndex;) {
     const entries = log.read(next, log.lastIndex, READ_BYTES_MAX);
     last = entries.findLast(({ kind, payload }) => kind === 'normal' && operationOf(payload) === Operation.auth)?.index ?? last;
     // A hole or a damaged entry is skipped.

@@ -53,7 +53,7 @@ function split(batch: WatchBatch, bytesMax: number): Uint8Array[][] {
   let bytes = Number.POSITIVE_INFINITY;
   for (const part of batch.parts ?? [encodeEvents(batch.events)]) {
     let from = 0;
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const length = fieldBytesAt(part, at);
       if (bytes + length >= bytesMax) {
         if (at > from) groups.at(-1)!.push(part.subarray(from, at));

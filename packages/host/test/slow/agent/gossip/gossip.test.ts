@@ -57,7 +57,7 @@ class Agents {
   }
 
   async advance(ms: number): Promise<void> {
-    for (const end = this.world.now + ms; this.world.now < end; ) {
+    for (const end = this.world.now + ms; this.world.now < end;) {
       this.world.run(Math.min(end, this.world.now + 10));
       for (let turn = 0; turn < 12; turn++) await Promise.resolve();
     }

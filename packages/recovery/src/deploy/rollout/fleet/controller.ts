@@ -228,7 +228,7 @@ export class FleetController {
   /** Resolves when the attempt on that host is over, or the record has changed. */
   async #watch(host: string): Promise<void> {
     const record = this.#record;
-    for (let after = 0; this.#record === record && !this.#hasEnded; ) {
+    for (let after = 0; this.#record === record && !this.#hasEnded;) {
       const answer = await this.#options.order(host, { kind: 'watch', after }).catch(() => undefined);
       // An attempt that ends at once may end so again.
       if (answer?.isAttempting !== true) return after === 0 ? await sleep(this.#options.runtime.clock, 50) : undefined;
