@@ -9,7 +9,8 @@ export async function installOneHost(command: string): Promise<void> {
   onTestFinished(() => site.close());
   await site.open('a');
   symlinkSync(command, site.fileOn('desk', '/usr/local/bin/reknit'));
-  symlinkSync('/bin/false', site.fileOn('a', '/usr/local/bin/node'));
+  // This folder comes first in PATH. The real Node.js may be in /usr/local/bin, and the machine's systemctl needs it.
+  symlinkSync('/bin/false', site.fileOn('a', '/usr/local/sbin/node'));
   appendFileSync(site.fileOn('a', '/etc/sudoers'), 'Defaults logfile=/var/log/commands, loglinelen=0\n');
   await site.type(`
     mkdir fleet; (umask 077; printf the-secret-of-this-fleet-is-plain-text > fleet/secret)

@@ -10,7 +10,7 @@ import { ADDRESSES, deskFiles, machineFiles, makeKeys } from './system-files.js'
 
 export type MachineName = keyof typeof ADDRESSES;
 
-const PATH = `/usr/local/bin:${dirname(process.execPath)}:/usr/bin:/bin:/usr/sbin:/sbin`;
+const PATH = `/usr/local/sbin:/usr/local/bin:${dirname(process.execPath)}:/usr/bin:/bin:/usr/sbin:/sbin`;
 /** What a machine writes below these folders goes to its own disk. */
 const OWN_FOLDERS = ['/etc', '/opt', '/srv', '/usr/local', '/var/lib', '/var/log'];
 /** One script may restart every machine in turn, on a busy computer. */
