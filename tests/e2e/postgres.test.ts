@@ -47,9 +47,10 @@ test('a stopped replica whose data are moved away is cloned when it is started, 
   await expect.poll(() => sql([7483], 'table notes', 'any'), PATIENCE).toBe('hello');
 });
 
-test('a change of data moves every instance into its new directory', async () => {
+// Without a synchronous replica, only the directory that the primary leaves shows that the switchover loses nothing.
+test('a change of data moves every instance into its new directory, also without a synchronous replica', async () => {
   const { site, data, command, declare, sql, condition, up } = await openSite();
-  declare('32MB }', '32MB }\n    verify: [{ soak: 1s }]');
+  declare('replication: {', 'verify: [{ soak: 1s }]\n    replication: { mode: async,');
   await up();
   await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
   await sql(ALL, "create table notes as select 'hello' as note");
@@ -58,6 +59,7 @@ test('a change of data moves every instance into its new directory', async () =>
   expect(code, output).toBe(0);
   expect(await sql(ALL, 'table notes')).toBe('hello');
   expect(fs.readdirSync(data).filter((name) => name.endsWith('-moved'))).toHaveLength(3);
+  expect(site.read('.reknit/postgres/agent/agent.log')).toMatch(/db-[23] has the final position of the last primary/);
 });
 
 test('apply reloads what needs no restart, goes back from a bad rule, and lowers max_connections', async () => {

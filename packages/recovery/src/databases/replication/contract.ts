@@ -199,7 +199,7 @@ type Overwriting =
   | { readonly kind: 'resync'; readonly from: Peer; readonly dataset: string; readonly how: 'rewind' | 'clone' };
 
 export type DriverCommand =
-  | { readonly kind: 'observe'; readonly process: string | undefined }
+  | { readonly kind: 'observe'; readonly process: string | undefined; readonly wantsLeft?: boolean }
   | { readonly kind: 'scan' | 'detach' | 'promote' | 'drain' | 'repair-files' }
   | { readonly kind: 'set-replicas'; readonly replicas: ReplicaSet }
   | (Overwriting & { readonly clearance: Clearance });
@@ -240,7 +240,8 @@ export interface Stored {
 }
 
 export interface Results {
-  readonly observe: Observation;
+  /** `left` is the directory of the last process, if that was asked for and the next process has another declaration. */
+  readonly observe: Observation & { readonly left?: Observation | undefined };
   readonly scan: FileScan;
   readonly follow: 'ok' | 'diverged';
   readonly drain: Position | 'by-stopping';

@@ -55,6 +55,8 @@ export interface RolePorts {
   readonly watchdog: FencingWatchdog;
   readonly memory: RoleMemory;
   driver(): ReplicationDriver;
+  /** The driver for the declaration with which the last process was started. It may close that of `driver`. */
+  lastDriver?(): ReplicationDriver;
   view(): RoleView;
   /** Runs its steps, and ends it if one throws. */
   guard?(work: () => void): void;
@@ -269,9 +271,17 @@ export class RoleExecutor {
         return this.#ports.isKilled();
       default:
         return await this.#inTurn('driver', (each, call) =>
-          callDriver(each, command, 'clearance' in command ? { ...call, clearance: command.clearance } : call),
+          command.kind === 'observe' && command.wantsLeft === true
+            ? this.#observeWithLeft(each, call)
+            : callDriver(each, command, 'clearance' in command ? { ...call, clearance: command.clearance } : call),
         );
     }
+  }
+
+  async #observeWithLeft(next: ReplicationDriver, call: Call): Promise<Results['observe']> {
+    const last = this.#ports.lastDriver?.() ?? next;
+    const left = last === next ? undefined : await last.observe(false, call).catch(() => undefined);
+    return { ...(await observe(this.#ports.driver(), false, call)), left };
   }
 
   #newCall(lane: Lane | 'start'): Call {

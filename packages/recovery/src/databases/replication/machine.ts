@@ -246,8 +246,9 @@ function look(step: Step): void {
     step.send('store', { kind: 'read', highest: self.memory });
   }
   scan(step);
+  const wantsLeft = view.process === undefined && self.term?.ending?.resignation.to !== undefined;
   if (now - self.lookedAt >= OBSERVE_EVERY_MS[step.isUrgent ? 'urgent' : 'calm'])
-    step.send('driver', { kind: 'observe', process: view.process });
+    step.send('driver', { kind: 'observe', process: view.process, ...(wantsLeft && { wantsLeft }) });
   inspect(step);
   checkDisk(step);
   if (self.term !== undefined) confirmKill(step, self.term);
@@ -360,7 +361,7 @@ function succeeded(step: Step, answer: Answered): void {
   if (answer.kind === 'promote' || answer.kind === 'initialize') step.hurry();
 }
 
-function observed(step: Step, outcome: Outcome<Observation>, at: Millis): void {
+function observed(step: Step, outcome: Outcome<ResultOf<'observe'>>, at: Millis): void {
   const { self, view } = step;
   self.lookedAt = step.now;
   if (view.process !== undefined && view.process === self.killed) return;
@@ -369,7 +370,9 @@ function observed(step: Step, outcome: Outcome<Observation>, at: Millis): void {
     if (self.observed !== undefined) self.observed.isCurrent = false;
     return;
   }
-  const [before, observation] = [self.observed?.observation, withScan(step, outcome.result)];
+  const { left, ...seen } = outcome.result;
+  if (self.term !== undefined) self.term.left = left;
+  const [before, observation] = [self.observed?.observation, withScan(step, seen)];
   noteOwnCopy(step, observation);
   noteReplay(step, observation);
   const outline = (each: Observation | undefined): string =>

@@ -68,6 +68,8 @@ export interface Term {
         drained?: { readonly position: Position; readonly at: Millis };
       }
     | undefined;
+  /** The directory that its stopped process has written, where a rollout has declared another. It has the final position. */
+  left?: Observation | undefined;
   /** Its process is being ended. `unmanaged` means that this agent cannot do so. */
   ending: { readonly how: 'kill' | 'stop' | 'unmanaged'; readonly resignation: Resignation; readonly since: Millis } | undefined;
 }

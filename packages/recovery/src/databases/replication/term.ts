@@ -169,9 +169,8 @@ function dropStoppedTerm(step: Step, term: Term, { resignation, since }: NonNull
   const { self, now, current } = step;
   if (self.lookedAt === NEVER && now - Math.max(since, self.begunAt.get('driver') ?? NEVER) <= FINAL_LOOK_MS) return;
   // Another directory may have taken the place of the one that it wrote to.
-  const isOwn = current?.role === 'stopped' && current.incarnation === term.record.incarnation;
-  const position =
-    isOwn && (current.extent?.position.offset ?? 0) >= (term.last?.position.offset ?? 0) ? current.position : undefined;
+  const own = [term.left, current].find((each) => each?.role === 'stopped' && each.incarnation === term.record.incarnation);
+  const position = (own?.extent?.position.offset ?? 0) >= (term.last?.position.offset ?? 0) ? own?.position : undefined;
   const mustStayPrimary = current?.restartsInPlace === true || current?.canResume === true;
   const returns = resignation.cause === 'stop' && mustStayPrimary && !step.view.isParked;
   const awaited = returns && ({ cause: 'restart', awaitsPrimary: true } as const);

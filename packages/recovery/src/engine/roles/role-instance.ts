@@ -62,6 +62,7 @@ export class RoleInstance {
       ...{ clock, store: host.store, level: host.level, watchdog: options.watchdogOf(subject) },
       memory: options.recall(key) ?? { epoch: 0, version: 0 },
       driver: () => options.driverOf(subject, this.#process !== undefined),
+      lastDriver: () => options.driverOf(subject, true),
       view: () => this.#view(),
       guard: (work) => host.defects.guard(subject, work),
       checkDisk: () => options.checkDisk(subject),
