@@ -8,7 +8,7 @@ import { type LocalCluster, startCluster } from '../../packages/cli/src/index.js
 import { packAndInstall, ROOT, run, scratch } from '../scenarios/installed-package.js';
 import { freePorts } from '../support/ports.js';
 
-const TOOLS = ['esbuild@0.28.2', 'next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', 'vite@8.3.8', 'webpack@5.114.5'];
+const TOOLS = ['esbuild@0.28.2', 'next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', 'vite@8.4.6', 'webpack@5.114.6'];
 const POLL = { timeout: 180_000, interval: 500 };
 
 const project = join(scratch, 'project');
