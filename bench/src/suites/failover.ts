@@ -34,11 +34,14 @@ const PROXY_RUN = { rounds: 3, seconds: 3 };
 const FAILURES_MAX = 3;
 const withBoth = (system: Contender['system']): readonly Contender[] =>
   (['postgres', 'redis'] as const).map((database) => ({ database, system }));
-/** A site of Reknit has three members and three proxies too, and keeps two cores busy during a fault. So it runs alone. */
+/**
+ * The peers come first, so that one that cannot start ends the run early. A site of Reknit has three members and three proxies too, and
+ * keeps two cores busy during a fault. So it runs alone.
+ */
 const WAVES: readonly (readonly Contender[])[] = [
-  ...[...withBoth('reknit'), ...withBoth('reknit-fastest')].map((contender) => [contender]),
   withBoth('fastest'),
   withBoth('default'),
+  ...[...withBoth('reknit'), ...withBoth('reknit-fastest')].map((contender) => [contender]),
 ];
 
 interface Run {
