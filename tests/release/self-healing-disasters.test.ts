@@ -4,7 +4,7 @@ import { createClient } from '@reknit/client';
 import { type Member, reknitNode } from '@reknit/drill/kit';
 import { expect, test } from 'vitest';
 import { planMembers } from '../support/members.js';
-import { expectFailure, useBenchForEach } from '../support/reknit-command.js';
+import { COMMAND_PACE, expectFailure, useBenchForEach } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
 import { RELEASES } from '../support/releases.js';
 
@@ -26,6 +26,8 @@ test(
     await Promise.all(lost.map((member) => member.kill()));
     for (const member of lost) member.erase();
     await Promise.all(lost.map((member) => member.spawn().logged('no majority answers')));
+    // A survivor that led resigns only after its election time-out, and until then the command refuses.
+    await expect.poll(async () => (await recover()).errors, COMMAND_PACE).not.toContain('has a leader');
     expect(await recover()).toMatchObject({ code: 2, output: expect.stringContaining('what only n2, n3 held') });
     bench.environment = { ETCD_INITIAL_CLUSTER_TOKEN: 'another' };
     expect(await recover('--confirm-off')).toMatchObject({

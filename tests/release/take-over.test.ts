@@ -93,7 +93,8 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
   upgraded.add('a');
   await expect.poll(async () => pidsIn(await status('a')), { interval: 500 }).toEqual(pidsIn(before));
   const after = await status('a');
-  expect(after.openIncidents).toEqual(before.openIncidents);
+  // This version also opens an incident for each component that stays down, which may have happened by now.
+  expect(after.openIncidents.filter(({ subject }) => !subject.startsWith('component/'))).toEqual(before.openIncidents);
   expect(after.pauses).toMatchObject([{ subject: 'paused-1' }]);
   // The command that the old agent has printed.
   expect(await begin('a', ...approval.split(' ')).ended()).toMatchObject({ code: 0 });
