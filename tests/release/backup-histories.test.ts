@@ -101,7 +101,7 @@ describe.each(['redis', 'postgres'] as const)('%s', (driver) => {
     await production.restore('--force', '--history', 'main');
     await production.notes(2).toEqual(['production']);
     await production.verified();
-  }, 450_000);
+  });
 
   test('a database without a backup is created and refreshed from a place that it only reads', async () => {
     const { staging, backup } = await openBoth();
@@ -125,7 +125,7 @@ describe.each(['redis', 'postgres'] as const)('%s', (driver) => {
     await staging.stopAndLose('.reknit');
     await staging.up({ instances: 2, ...ADOPT });
     await staging.serving();
-  }, 300_000);
+  });
 
   test('in S3, a restore into a new history completes after a kill of its agent, and can be undone', async () => {
     const { site, up, verified, add, json, notes, restore, serving } = await openDeployment(driver);
@@ -166,7 +166,7 @@ describe.each(['redis', 'postgres'] as const)('%s', (driver) => {
     await restore('--force', '--history', undoHistory, '--to', new Date(undoTo).toISOString());
     await notes().toEqual(['early', 'late']);
     expect(await json('backup', 'list')).toMatchObject({ otherHistories: [{ name: 'main' }, { name: history }] });
-  }, 300_000);
+  });
 
   test('an adopted copy of the data directory gets a history of its own, which an empty database does not hide', async () => {
     const { production, staging, backup, mainFiles, stored } = await openBoth();
@@ -182,5 +182,5 @@ describe.each(['redis', 'postgres'] as const)('%s', (driver) => {
     await staging.condition('backup/db').toMatchObject({ backup: { problem: 'foreign' } });
     await staging.restore('--force');
     await staging.notes().toEqual(['production']);
-  }, 300_000);
+  });
 });

@@ -96,7 +96,7 @@ test('the one port avoids an instance that its host cannot reach, and one page n
   expect(fleet.pages()).toHaveLength(1);
 });
 
-test('a flapping link gives one page, and the primary ends up on a steady host', { timeout: 400_000 }, async () => {
+test('a flapping link gives one page, and the primary ends up on a steady host', async () => {
   const fleet = await openFleet();
   const primaryFrom = async (host: string) =>
     (await fleet.conditions(host)).find(({ id }) => id === 'component/db').roles.find(({ role }) => role === 'primary')?.host;

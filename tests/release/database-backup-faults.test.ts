@@ -8,35 +8,32 @@ import { HOSTS, type Host } from '../truth/world.js';
 
 const SEEDS = seedsFrom(1, searchSize({ short: 2, long: 12 }));
 
-test.each(SEEDS)(
-  'status promises no more than a restore returns, whatever happens to the place (seed %i)',
-  (seed) =>
-    inSite(
-      { everyMs: 40_000, keepMs: 60_000 },
-      async ({ world, checker, primary, restore }) => {
-        const random = new Prng(`database backup ${seed}`);
-        const anyHost = () => HOSTS[random.below(HOSTS.length)]!;
-        const restart = async (host: Host, kind: 'kill-agent' | 'lose-hosts', afterMs: number) => {
-          await world.apply(kind === 'kill-agent' ? { kind, host } : { kind, hosts: [host] });
-          await world.wait(afterMs);
-          await world.apply({ kind: 'start-hosts', hosts: [host] });
-        };
-        const disturbances = [
-          () => world.command(anyHost(), { name: 'switchover', component: 'db' }),
-          () => restart(primary(), 'kill-agent', 500),
-          () => restart(primary(), 'lose-hosts', 15_000),
-          // It fails, unless the place is merely full.
-          () => restore(anyHost(), { confirm: 'db' }).catch(() => undefined),
-        ];
-        for (const [at, how] of PLACE_FAULTS.entries())
-          await checker.round(how, disturbances[(at + (seed >> 1)) % disturbances.length]);
-        await restore(anyHost(), { confirm: 'db', history: 'main' });
-        await checker.awaitVerified(world.now());
-        expect([...world.sent]).toEqual(expect.arrayContaining([...SENT_FOR_DATABASE_BACKUPS]));
-      },
-      seed,
-    ),
-  300_000,
+test.each(SEEDS)('status promises no more than a restore returns, whatever happens to the place (seed %i)', (seed) =>
+  inSite(
+    { everyMs: 40_000, keepMs: 60_000 },
+    async ({ world, checker, primary, restore }) => {
+      const random = new Prng(`database backup ${seed}`);
+      const anyHost = () => HOSTS[random.below(HOSTS.length)]!;
+      const restart = async (host: Host, kind: 'kill-agent' | 'lose-hosts', afterMs: number) => {
+        await world.apply(kind === 'kill-agent' ? { kind, host } : { kind, hosts: [host] });
+        await world.wait(afterMs);
+        await world.apply({ kind: 'start-hosts', hosts: [host] });
+      };
+      const disturbances = [
+        () => world.command(anyHost(), { name: 'switchover', component: 'db' }),
+        () => restart(primary(), 'kill-agent', 500),
+        () => restart(primary(), 'lose-hosts', 15_000),
+        // It fails, unless the place is merely full.
+        () => restore(anyHost(), { confirm: 'db' }).catch(() => undefined),
+      ];
+      for (const [at, how] of PLACE_FAULTS.entries())
+        await checker.round(how, disturbances[(at + (seed >> 1)) % disturbances.length]);
+      await restore(anyHost(), { confirm: 'db', history: 'main' });
+      await checker.awaitVerified(world.now());
+      expect([...world.sent]).toEqual(expect.arrayContaining([...SENT_FOR_DATABASE_BACKUPS]));
+    },
+    seed,
+  ),
 );
 
 test('while trials fail nothing expires, and extra backups come to an end', () =>

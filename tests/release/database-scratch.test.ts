@@ -108,5 +108,4 @@ test.each(['redis', 'postgres'] as const)(
     await settle();
     expect(await client.read(proxy)).toEqual(['kept', 'a mistake']);
   },
-  420_000,
 );

@@ -26,7 +26,7 @@ async function answer(site: ApplySite, schema: 'hosts' | 'down', host: string, .
 const whenHealthy = (site: ApplySite, host: string): Promise<void> =>
   expect.poll(async () => (await site.on(host, 'status')).code, { timeout: 60_000 }).toBe(0);
 
-test('instances follow a drain, a rebalance and the stops of hosts', { timeout: 280_000 }, async ({ site }) => {
+test('instances follow a drain, a rebalance and the stops of hosts', async ({ site }) => {
   const hosts = ['a', 'b', 'c'];
   const events = (name: string = ''): string[] =>
     site

@@ -17,7 +17,7 @@ const ROUTES = [
   ['newa', 'newb'],
 ] as const;
 
-describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', { timeout: 400_000 }, () => {
+describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', () => {
   const fleet = useBench(new Fleet());
   let declare: (version: string) => void;
   async function type(host: string, line: string): Promise<string> {

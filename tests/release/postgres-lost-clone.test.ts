@@ -13,4 +13,4 @@ test('a primary ends both senders and the slot of a clone that has been silent f
       union all select slot_name from pg_replication_slots where temporary`);
   expect(await leftovers()).toHaveLength(3);
   await expect.poll(leftovers, { interval: 2000, timeout: 150_000 }).toEqual([]);
-}, 300_000);
+});

@@ -30,4 +30,4 @@ test('when db loses its file, why answers as the README shows, and the chain rec
 
   bench.write('orders.txt', '3 orders');
   await expect.poll(async () => (await bench.command('status')).code, POLL).toBe(0);
-}, 240_000);
+});

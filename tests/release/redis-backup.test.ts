@@ -82,7 +82,7 @@ test('a FLUSHALL is undone, and the file and the key bring the database back aft
   expect(await json('restore', ...DB, '--confirm', 'db', '--force')).toMatchObject({ outcome: 'restored' });
   await expect.poll(copies, PATIENCE).toEqual(['100', '100']);
   await verified();
-}, 300_000);
+});
 
 test('no process of Reknit grows with the size of a snapshot, and a trial finds a known write that has expired', async () => {
   const settings = { appendonly: 'no', save: '', rdbcompression: 'no', 'enable-debug-command': 'yes' };
@@ -107,7 +107,7 @@ test('no process of Reknit grows with the size of a snapshot, and a trial finds 
   expect(peakOf(site.agent()) - before).toBeLessThan(50);
   expect(ofJobs).not.toEqual([]);
   expect(Math.max(...ofJobs)).toBeLessThan(200);
-}, 300_000);
+});
 
 test('status promises no more than a restore returns when the place is damaged, removed and filled', async () => {
   const { site, send, claim } = await openSite({}, { every: '20s', keep: '1m' });
@@ -180,4 +180,4 @@ test('a host without an instance adds and takes a backup, and a side copy needs 
   expect(await fleet.on('b', 'stop', 'db')).toMatchObject({ output: expect.stringContaining('db-1') });
   expect(await fleet.on('a', 'restore', ...DB, '--into', fleet.path('copy'))).toMatchObject({ code: 0 });
   expect(readdirSync(fleet.path('copy'))).toEqual(['dump.rdb']);
-}, 300_000);
+});
