@@ -28,8 +28,11 @@ function follow(heading: string, fill: (script: string) => string = (script) => 
   return type(fill(block!.script));
 }
 
-/** `set -e` overlooks a failure on the left of `&&`, so each line that has one is checked by itself. */
-const type = (script: string): Promise<string> => site.type(script.replace(/^(?!export ).* && .*$/gm, '{ $&; } || exit'));
+/** `set -e` overlooks a failure on the left of `&&`, so each line that has one is checked by itself. A quoted value stays as it is. */
+const checkingLists = (script: string): string =>
+  script.replace(/^export \w+='[^']*'$|^.* && .*$/gm, (line) => (line.startsWith('export ') ? line : `{ ${line}; } || exit`));
+
+const type = (script: string): Promise<string> => site.type(checkingLists(script));
 
 /** Puts a version on the operator's computer. */
 const getVersion = (tarball: string): Promise<string> =>
