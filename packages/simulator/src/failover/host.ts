@@ -25,6 +25,8 @@ const SUPERVISE_EVERY_MS: Millis = 100;
 /** The margins of the lease allow for this time between a deadline and the end of the process, and for this drift between two clocks. */
 const KILL_MS_MAX: Millis = 400;
 const DRIFT = 0.01;
+/** Each announcement wakes the others, so a field that counts as news whenever time has passed keeps all agents busy. */
+const NEWS_PER_SECOND_MAX = 200;
 
 export interface Site {
   readonly isWorstCase?: boolean;
@@ -71,6 +73,8 @@ export class Host {
   #frozen: { readonly what: 'agent' | 'host'; readonly actions: (() => void)[] } | undefined;
   #approvedEpoch: number | undefined;
   #rejectedEpoch: number | undefined;
+  /** The announcements since the last regular report. */
+  #news = 0;
 
   constructor(site: Site, self: Peer, database: Database) {
     this.#site = site;
@@ -117,12 +121,15 @@ export class Host {
       endProcess: (how, reason) => asEffect(() => this.endProcess(how, reason)),
       tell: (text) => world.note(`${this.name}: ${text}`),
       page: (text) => world.note(`${this.name} pages: ${text}`),
-      onNews: () => clock.soon(() => this.#sendReport()),
+      onNews: () => clock.soon(() => this.#announce()),
       afterStep: (_, failover) => void (this.failover = failover),
     });
     const agent: Agent = { ...caller, role, heard, startedAt: world.now, isStarting: false, approvedGrounds: undefined };
     this.agent = agent;
-    this.#every(clock, REPORT_EVERY_MS, () => this.#sendReport());
+    this.#every(clock, REPORT_EVERY_MS, () => {
+      this.#news = 0;
+      this.#sendReport();
+    });
     this.#every(clock, SUPERVISE_EVERY_MS, () => this.#supervise(agent));
     role.wake();
   }
@@ -228,6 +235,11 @@ export class Host {
       this.#every(clock, everyMs, action);
       action();
     });
+  }
+
+  #announce(): void {
+    if (++this.#news > NEWS_PER_SECOND_MAX) this.#site.world.violate(`${this.name} floods the others with reports`);
+    this.#sendReport();
   }
 
   #sendReport(): void {

@@ -39,10 +39,13 @@ import { isForeign } from './replica.js';
 const STORE_CALL: CallOptions = { timeoutMs: 1500 };
 /** A start that waits for the lease asks this often. */
 const START_AGAIN_MS: Millis = 100;
-/** These fields of a report, of its observation and of its term are not news as a whole. */
+/**
+ * These fields of a report, of its observation and of its term are not news as a whole. One that holds an age must be among them,
+ * because news lead to the next step.
+ */
 const CHANGING: ReadonlySet<string> = new Set<keyof RoleReport | keyof Observation | keyof TermReport>([
   ...(['observedAgoMs', 'watermark', 'problem', 'observation', 'restraint', 'activity', 'term', 'whyNoFailover'] as const),
-  ...(['position', 'extent', 'replicas', 'unappliedBytes', 'verifiedAt', 'coded'] as const),
+  ...(['position', 'extent', 'replicas', 'unappliedBytes', 'verifiedAt', 'coded', 'outages'] as const),
 ]);
 const NO_RESTORE = 'its driver cannot restore a backup';
 const LEVEL = FORMATS['reknit/roles/'][0]!.level;
@@ -197,7 +200,7 @@ export class RoleExecutor {
 
   /** Positions change with every write, so they are news only while somebody may be waiting for them. */
   #announce(report: RoleReport): void {
-    const { observation, restraint, activity, term, problem, kept } = report;
+    const { observation, restraint, activity, term, problem, kept, outages } = report;
     const { position, extent, replicas } = observation ?? {};
     const news: unknown[] = [
       term?.whyNoFailover === undefined,
@@ -206,6 +209,7 @@ export class RoleExecutor {
       replicas?.length,
       extent?.position.history,
       kept === undefined && problem,
+      outages?.count,
       this.#machine.isUrgent(this.#ports.clock.now()) && [position, extent?.position],
     ];
     for (const part of [report, observation, term])
