@@ -79,10 +79,14 @@ test('a command says so if its target runs on a host that it does not reach', as
   expect((await onA('pause', 'web-2', '--for', '1m', '--fleet')).output).toContain('reknit resume web-2 --fleet');
   expect(await onA('resume', 'web')).toMatchObject({
     code: 0,
-    output: expect.stringContaining('nothing is paused on host a'),
+    output: expect.stringContaining('nothing is paused on host a. Other hosts keep their pauses; to end those, use --fleet'),
     errors: expect.stringContaining('web-2 runs on b'),
   });
-  expect(await onA('resume', 'web', '--fleet')).toMatchObject({ code: 0, errors: '' });
+  expect(await onA('resume', 'web', '--fleet')).toMatchObject({
+    code: 0,
+    output: expect.not.stringContaining('Other hosts'),
+    errors: '',
+  });
   expect((await onA('logs', 'web-1', '--host', 'b')).errors).toContain('host b has no matching log lines of web-1');
 });
 

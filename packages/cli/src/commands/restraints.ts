@@ -22,6 +22,9 @@ function fleetOf(flags: Flags) {
   return typeof site === 'string' ? readAgentConfig(site)?.gossip : undefined;
 }
 
+const howToReachOthers = (flags: Flags): string =>
+  flags.remote !== undefined || fleetOf(flags)?.remoteCommands === true ? 'use --fleet' : 'type it there too';
+
 /** Lifting never fails for an instance that is elsewhere, because that is how one is released from a lost host. */
 async function restrain<Answer>(kind: 'set' | 'lift', target: string | undefined, flags: Flags, change: Change<Answer>) {
   const changed = await changeRestraints(flags.remote ?? flags.endpoints, target, (agent, scope) =>
@@ -31,8 +34,7 @@ async function restrain<Answer>(kind: 'set' | 'lift', target: string | undefined
   const away = named.filter(({ state }) => state === 'elsewhere');
   if (away.length === 0 || flags.fleet === true || originIn(process.env) !== undefined) return changed;
   const where = away.map(({ subject, reason = 'is elsewhere' }) => `${subject} ${reason}`).join(', ');
-  const cure = flags.remote !== undefined || fleetOf(flags)?.remoteCommands === true ? 'use --fleet' : 'type it there too';
-  const text = `this changes no pause or mode on other hosts, and ${where}; ${cure}`;
+  const text = `this changes no pause or mode on other hosts, and ${where}; ${howToReachOthers(flags)}`;
   if (kind === 'set' && away.length === named.length && flags.host === undefined) return { ...changed, shortfall: text };
   createTerminal(process.stderr).line(`reknit: warning: ${text}`);
   return changed;
@@ -51,7 +53,10 @@ export async function resume(target: string | undefined, flags: Flags): Promise<
   const here = host === undefined ? '' : ` on host ${host}`;
   const none =
     obstacle === undefined && !isObserving ? `Automatic repairs are on: nothing is paused${here}.` : `Nothing is paused${here}.`;
-  return show({ pauses }, none, flags, obstacle ?? shortfall);
+  // A pause on another host can still hold back the failover of a database.
+  const isOneOfMany = host !== undefined && flags.fleet !== true && originIn(process.env) === undefined;
+  const others = isOneOfMany ? ` Other hosts keep their pauses; to end those, ${howToReachOthers(flags)}.` : '';
+  return show({ pauses }, `${none}${others}`, flags, obstacle ?? shortfall);
 }
 
 export async function mode(name: ModeSetting['mode'], target: string | undefined, flags: Flags): Promise<number> {
