@@ -31,7 +31,11 @@ export const databaseBackupLines = (paint: Paint, conditions: readonly HealthCon
   conditions.flatMap(({ name, state, reason, backup }) => {
     if (backup === undefined) return [];
     const { to, encrypted, lostSeconds, activity } = backup;
-    const risk = lostSeconds === null ? 'no restore is known to work' : `at most ${lostSeconds} s of writes are at risk`;
+    // Only a primary confirms the backup, so a good one is unconfirmed just when somebody may need it.
+    const risk =
+      lostSeconds === null
+        ? `it is not confirmed now; to see what is stored:  reknit backup list --component ${name}`
+        : `at most ${lostSeconds} s of writes are at risk`;
     const [label, text] = state === 'ok' ? [paint.dim('backup'), reason] : [paint.yellow('backup'), risk];
     return [
       `  ${label}  ${name} to ${to}${encrypted ? ', encrypted' : ''}: ${text}${activity === null ? '' : `; under way: ${activity}`}`,

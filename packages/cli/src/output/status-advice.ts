@@ -99,8 +99,10 @@ function ofAgent(
   // A retry of a subject that was given up is not a start to wait for.
   const givenUp = open.filter(isClosed);
   const [first] = givenUp;
-  if (first !== undefined)
-    return `A human is needed for ${[...new Set(givenUp.map(({ subject }) => subject))].join(', ')}: see  reknit incident ${first.id}`;
+  if (first !== undefined) {
+    const next = givenUp.length === 1 ? `reknit incident ${first.id}` : 'reknit incidents';
+    return `A human is needed for ${[...new Set(givenUp.map(({ subject }) => subject))].join(', ')}: see  ${next}`;
+  }
   const begins = [
     ...new Set([...subjects.filter((each) => standingOf(each) === 'starting').map(({ subject }) => subject), ...unled]),
   ];

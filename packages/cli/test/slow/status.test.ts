@@ -13,6 +13,7 @@ import { rememberUp } from '../../../operations/src/cluster/deployment/last-up.j
 import { LAYOUT_DEFAULTS, nodeLog, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
 import { status } from '../../src/commands/status.js';
 import { startCluster } from '../../src/embed/start-cluster.js';
+import { databaseBackupLines } from '../../src/output/backup-status.js';
 import { adviceOf, noteOnOtherDirectory } from '../../src/output/status-advice.js';
 import { runProgram } from '../../src/program.js';
 import { scriptedAgent } from '../scripted-agent.js';
@@ -169,6 +170,20 @@ test('one more try of what was given up is not called "still starting"', () => {
   const agent = { process: { pid: 1 }, since: 0, subjects, open } as unknown as AgentStatus;
   const asked = { cluster: { endpoints: [], dataDir: home }, layout: undefined, members: [], agent };
   expect(adviceOf(asked, 60_000)).toBe('A human is needed for web-1: see  reknit incident web-1-x');
+});
+
+test('several incidents that need a human lead to their list, not to the oldest', () => {
+  const open = ['cache', 'backup'].map((subject) => ({ id: `${subject}-x`, subject, phase: { kind: 'escalated' } }));
+  const agent = { process: { pid: 1 }, since: 0, subjects: [], open } as unknown as AgentStatus;
+  const asked = { cluster: { endpoints: [], dataDir: home }, layout: undefined, members: [], agent };
+  expect(adviceOf(asked, 60_000)).toBe('A human is needed for cache, backup: see  reknit incidents');
+});
+
+test('the backup of a database without a primary is unconfirmed, and is not said to be useless', () => {
+  const backup = { to: '/backups', encrypted: false, lostSeconds: null, activity: null };
+  expect(databaseBackupLines({ yellow: String }, [{ name: 'cache', state: 'unknown', backup }])).toEqual([
+    '  backup  cache to /backups: it is not confirmed now; to see what is stored:  reknit backup list --component cache',
+  ]);
 });
 
 test('no human is asked for while all conditions are ok', () => {
