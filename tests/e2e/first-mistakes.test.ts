@@ -1,5 +1,5 @@
 // Ordinary first mistakes in one of three components. `up -d` ends by itself, fails, and says in a few lines what is wrong.
-import { describe, expect } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { type ApplySite, test } from '../support/apply-site.js';
 import { COMMAND_PACE } from '../support/reknit-command.js';
 
@@ -151,7 +151,17 @@ test('a failed restart and a failed apply are short too', async ({ site }) => {
   declare('bad');
   const applied = await site.command('apply');
   site.write('bad');
-  for (const { code, output } of [applied, await site.command('restart', 'app'), await site.command('start', 'app')]) {
+  const restarted = await site.command('restart', 'app');
+  // The agent tries again by itself, and refuses a start meanwhile.
+  const started = await vi.waitFor(
+    async () => {
+      const ended = await site.command('start', 'app');
+      expect(ended.output).not.toContain('is under repair already');
+      return ended;
+    },
+    { timeout: 120_000, interval: 500 },
+  );
+  for (const { code, output } of [applied, restarted, started]) {
     expect([code, output]).toEqual([1, expect.stringMatching(/express-absent.*[Ss]ee {2}reknit /s)]);
     expect(output.trimEnd().split('\n').length, output).toBeLessThanOrEqual(LINES_MAX);
   }
