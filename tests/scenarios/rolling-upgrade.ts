@@ -83,7 +83,8 @@ export async function testSideBySide(commit: string): Promise<void> {
 
       await change('b', 'next');
       await change('c', 'next');
-      expect(await levels()).toMatchObject([
+      // In a fleet, `up` stops waiting after 10 s, although its member may not listen yet.
+      await expect.poll(levels).toMatchObject([
         { level, knows: level },
         { level, knows: NEXT },
         { level, knows: NEXT },
@@ -104,10 +105,9 @@ export async function testSideBySide(commit: string): Promise<void> {
       await expect
         .poll(() => reknit('status').output, COMMAND_PACE)
         .toMatch(/every member and agent runs the new version.*reknit upgrade finish/);
-      expect(await levels()).toMatchObject(HOSTS.map(() => ({ level, knows: NEXT })));
+      await expect.poll(levels).toMatchObject(HOSTS.map(() => ({ level, knows: NEXT })));
       // All at once: what the older version knows then is what it finds on the disks.
       await Promise.all(HOSTS.map((host) => change(host, 'released')));
-      // In a fleet, `up` stops waiting after 10 s, although its member may not listen yet.
       await expect.poll(levels).toMatchObject(HOSTS.map(() => ({ level, knows: level })));
 
       await expectCleanHistory(1000);
