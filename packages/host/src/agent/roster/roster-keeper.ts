@@ -19,7 +19,7 @@ import {
   possibleClientUrls,
   sparesAmong,
 } from './member-places.js';
-import { isNewer, isSameHost, type Roster, type RosterHost, removalOf } from './roster.js';
+import { isNewer, isSameHost, type Roster, type RosterHost, remainingHosts, removalOf } from './roster.js';
 
 export interface RosterChange {
   readonly change: 'add' | 'remove';
@@ -70,7 +70,8 @@ export class RosterKeeper {
 
   /** A repeated change does nothing. @throws */
   change({ change, host, by, replaceAfterMs }: RosterChange): Roster {
-    const { version, hosts, removed } = this.current;
+    const { version, removed } = this.current;
+    const hosts = remainingHosts(this.current);
     const isOther = (each: RosterHost): boolean => !isSameHost(each, host);
     if (change === 'add' ? !hosts.every(isOther) : !removed.every(isOther)) return this.current;
     const rival = hosts.filter(isOther).find(({ name, address }) => name === host.name || address === host.address);
@@ -88,13 +89,16 @@ export class RosterKeeper {
   /** A roster that cannot be saved is offered again each second. A removed host stops even on a full disk. */
   hear(roster: Roster): void {
     if (!isNewer(roster, this.current) || ownRemoval(this.#config) !== undefined) return;
+    const removesThisHost = removalOf(roster, selfIn(this.#config)) !== undefined;
+    // A removed host gossips its own list under the new stamp until it exits. Taking that would shut out the true roster for good.
+    if (!removesThisHost && remainingHosts(roster).length < roster.hosts.length) return;
     try {
       this.#take(roster);
     } catch (error) {
       if (this.#unsavedId !== roster.id)
         this.#runtime.log.log('error', `the hosts of the fleet cannot be saved: ${messageOf(error)}`);
       this.#unsavedId = roster.id;
-      if (removalOf(roster, selfIn(this.#config)) !== undefined) this.#use({ roster });
+      if (removesThisHost) this.#use({ roster });
     }
   }
 

@@ -30,3 +30,7 @@ export const isSameHost = (one: RosterHost, other: RosterHost): boolean =>
 
 export const removalOf = (roster: Pick<Roster, 'removed'> | undefined, host: RosterHost): Roster['removed'][number] | undefined =>
   roster?.removed.find((each) => isSameHost(each, host));
+
+/** Only a host's own list can name a removed host, so this drops nothing from a roster as it was made. */
+export const remainingHosts = (roster: Roster): readonly RosterHost[] =>
+  roster.hosts.filter((host) => removalOf(roster, host) === undefined);
