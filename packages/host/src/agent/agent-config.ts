@@ -134,8 +134,13 @@ const configuration = object({
   rollout: maybe(rollout as stored.Form<Rollout>),
   /** The latest revision of the whole fleet, with the declarations of all hosts. */
   fleetRecord: maybe(FLEET_RECORD as stored.Form<FleetRecord>),
-  /** Its hosts are those of `gossip`. `outlived` is the digest that the file of `source` had when they replaced its list. */
-  roster: maybe(v.object({ ...v.omit(ROSTER, ['hosts']).entries, outlived: v.optional(text) })),
+  /**
+   * Its hosts are those of `gossip`, unless this host `isUnlisted` and has kept its own. `outlived` is the digest that the file of
+   * `source` had when they replaced its list.
+   */
+  roster: maybe(
+    v.object({ ...v.omit(ROSTER, ['hosts']).entries, outlived: v.optional(text), isUnlisted: v.optional(v.boolean()) }),
+  ),
   /** The file of the last `reknit up` in a fleet. `outlived` is the digest that it had when a revision of the fleet replaced it. */
   source: maybe(object({ path: text, outlived: v.optional(text) })),
 });

@@ -59,3 +59,25 @@ test('a removed host learns of its removal from a host that still lists it', () 
   a.keeper.hear(agentOf('c', 'abc', { version: 1, id: 'x', removed: [{ ...hostOf('a'), by: 'root' }] }).keeper.current);
   expect(ownRemoval(a.config)).toMatchObject({ name: 'a' });
 });
+
+test.each([
+  { who: 'a removed host', name: 'a', hosts: 'abc' },
+  { who: 'a host that only its own file lists', name: 'x', hosts: 'abcx' },
+])('$who does not pass on its own list as the roster, even after a restart', ({ name, hosts }) => {
+  const [other, b, c] = [agentOf(name, hosts), agentOf('b', 'abc'), agentOf('c', 'abc')];
+  other.keeper.hear(change(b, 'remove', 'a'));
+  for (const { keeper } of [other, agentOf(name, hosts, other.saved().roster)]) {
+    expect(keeper.current.version).toBe(1);
+    expect(keeper.newerThan(c.keeper.current)).toBeUndefined();
+  }
+  expect(b.keeper.newerThan(c.keeper.current)).toEqual(b.keeper.current);
+  expect(b.keeper.newerThan(other.keeper.current)).toBeUndefined();
+});
+
+test('a host passes rosters on again once one lists it', () => {
+  const [x, b, c] = [agentOf('x', 'abcx'), agentOf('b', 'abc'), agentOf('c', 'abc')];
+  x.keeper.hear(change(b, 'remove', 'a'));
+  x.keeper.hear(change(b, 'add', 'x'));
+  c.keeper.hear(x.keeper.newerThan(c.keeper.current));
+  expect(namesIn(c.keeper)).toBe('bcx');
+});

@@ -26,7 +26,8 @@ import {
   type VoteSignal,
 } from '@reknit/recovery';
 import type { Runtime, Timer } from '@reknit/runtime';
-import { isNewer, type Roster, removalOf } from '../roster/roster.js';
+import { removalOf } from '../roster/roster.js';
+import type { RosterKeeper } from '../roster/roster-keeper.js';
 import { FleetReports } from './fleet-reports.js';
 import type { GossipMessage, Owned, Views } from './gossip-message.js';
 import { SUBJECTS_MAX } from './gossip-message.js';
@@ -50,7 +51,7 @@ export interface GossipOptions extends Pick<PeerSessionsOptions, 'onCommand' | '
   /** The names of the hosts, by the addresses of their agents. Without one, a host that was never met goes by its address. */
   readonly names?: Readonly<Record<string, string>> | undefined;
   /** Without it the hosts change only with a restart. */
-  readonly roster?: { readonly current: Roster; hear(roster: Roster): void } | undefined;
+  readonly roster?: Pick<RosterKeeper, 'current' | 'hear' | 'newerThan'> | undefined;
   /** What this host tells the others about its health. */
   readonly report?: (() => HostReport | undefined) | undefined;
   /** The subjects that it supervises, and how others can probe them. */
@@ -284,8 +285,8 @@ export class Gossip implements FleetLink {
     // Reports of unknown agents are dropped. An agent must join through SWIM first, which also bounds their number.
     const sender = this.#swim.members.find((member) => member.name === from && member.host === host);
     if (sender === undefined || this.#turnAway(sender)) return;
-    const roster = this.#options.roster?.current;
-    if (roster && views.roster && isNewer(roster, views.roster)) this.#sessions.send(sender.address, { kind: 'roster', roster });
+    const roster = views.roster && this.#options.roster?.newerThan(views.roster);
+    if (roster !== undefined) this.#sessions.send(sender.address, { kind: 'roster', roster });
     const travelMs = this.#clocks.note(views);
     this.#owned.set(from, owns);
     // The first message of an agent has no echo, so its time on the way is not known.

@@ -19,7 +19,7 @@ import {
   possibleClientUrls,
   sparesAmong,
 } from './member-places.js';
-import { isNewer, isSameHost, type Roster, type RosterHost, remainingHosts, removalOf } from './roster.js';
+import { isNewer, isSameHost, type Roster, type RosterHost, type RosterStamp, remainingHosts, removalOf } from './roster.js';
 
 export interface RosterChange {
   readonly change: 'add' | 'remove';
@@ -62,6 +62,11 @@ export class RosterKeeper {
     return rosterIn(this.#config);
   }
 
+  /** What to send to a host that has this stamp. A host that the roster does not list has a list of its own, and sends nothing. */
+  newerThan(stamp: RosterStamp): Roster | undefined {
+    return this.#config.roster?.isUnlisted !== true && isNewer(this.current, stamp) ? this.current : undefined;
+  }
+
   /** Gossip starts first, so the listener is called at once if there is a roster. */
   follow(listener: () => void): void {
     this.#listener = listener;
@@ -90,7 +95,7 @@ export class RosterKeeper {
   hear(roster: Roster): void {
     if (!isNewer(roster, this.current) || ownRemoval(this.#config) !== undefined) return;
     const removesThisHost = removalOf(roster, selfIn(this.#config)) !== undefined;
-    // A removed host gossips its own list under the new stamp until it exits. Taking that would shut out the true roster for good.
+    // Up to 0.6.0, a removed host sends its own list under the new stamp. Taking that would shut out the true roster for good.
     if (!removesThisHost && remainingHosts(roster).length < roster.hosts.length) return;
     try {
       this.#take(roster);
@@ -110,7 +115,7 @@ export class RosterKeeper {
     const outlived = config.source && digestOfSource(config.source.path);
     const fields = isListed
       ? { ...gossipWith(config, next), ...saveMembers(config, next), roster: { ...roster, outlived } }
-      : { roster };
+      : { roster: { ...roster, isUnlisted: true } };
     updateConfigFile(this.#path, fields);
     this.#runtime.log.log('info', `the hosts of the fleet are now ${hosts.map(({ name }) => name).join(', ')}`);
     this.#use(fields);
