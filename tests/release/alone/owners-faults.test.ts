@@ -154,7 +154,10 @@ describe.each(Object.entries(RUNNERS))('under %s', (_, runner) => {
       expect(found?.name, found?.summary).toBe(cause);
       return found!;
     };
-    return await vi.waitFor(isNamed, { timeout: PACE.timeout });
+    return await vi.waitFor(isNamed, { timeout: PACE.timeout }).catch(async (error) => {
+      for (const words of ['status', 'incidents', `why ${service.name}`]) console.error(await reknit(words));
+      throw error;
+    });
   }
 
   beforeAll(async () => {
