@@ -10,20 +10,24 @@ const SETTLE_MS = 70_000;
 const MEASURED_MS = 120_000;
 const BUNDLES = new URL('../../../packages/cli/dist/packed/', import.meta.url);
 const WATCH = 'system.slice/reknit-watch.service';
+const REFERENCE = 'system.slice/reference.service';
 const OWNERS = ['init.scope', 'system.slice/docker.service', 'system.slice/dbus.service'];
 
 const UNIT = `[Service]
 ExecStart=/usr/bin/perl -MSocket -e 'socket(S, PF_INET, SOCK_STREAM, 0); bind(S, sockaddr_in(%i, INADDR_LOOPBACK)); listen(S, 1); sleep'`;
+
+/** The same watch takes twice the processor time on a slower machine, so its limit is a multiple of what this program takes beside it. */
+const POLLER = `setInterval(() => { for (let n = 0; n < 50; n++) fs.readFileSync('/proc/self/stat', 'utf8').split(' '); }, 1000);`;
 
 async function cpuSeconds(machine: Machine, cgroups: readonly string[]): Promise<number> {
   const files = cgroups.map((cgroup) => `${cgroup}/cpu.stat`).join(' ');
   return Number(await machine.run(`cd /sys/fs/cgroup; cat ${files} | awk '/^usage_usec/ { sum += $2 } END { print sum / 1e6 }'`));
 }
 
-// `pssMb` counts all processes of the watch. The goal of 60 MB is missed, and docs/limits.md says why; this limit only stops growth.
+// `pssMb` counts all processes of the watch. docs/limits.md compares the figures with the goals; these limits only stop growth.
 it.each([
-  { units: 25, containers: 25, limits: { cpuPercent: 1, pssMb: 90, onceCpuSeconds: 5 } },
-  { units: 450, containers: 50, limits: { cpuPercent: 10, pssMb: 200, onceCpuSeconds: 15 } },
+  { units: 25, containers: 25, limits: { timesReference: 18, pssMb: 90, onceCpuSeconds: 5 } },
+  { units: 450, containers: 50, limits: { timesReference: 100, pssMb: 200, onceCpuSeconds: 15 } },
 ])(
   'the watch stays within its limits beside $units units and $containers containers',
   { timeout: 1_200_000 },
@@ -45,11 +49,14 @@ it.each([
     const onceCpuSeconds = user! + system! + (await cpuSeconds(machine, OWNERS)) - ownersBefore;
 
     await machine.run(`${reknit} unit --watch >/etc/systemd/system/reknit-watch.service; systemctl start reknit-watch`);
+    await machine.run(`systemd-run --unit reference node -e "${POLLER}"`);
     await sleep(SETTLE_MS);
-    const used = (): Promise<number[]> => Promise.all([cpuSeconds(machine, [WATCH]), cpuSeconds(machine, OWNERS)]);
+    const used = (): Promise<number[]> => Promise.all([[WATCH], OWNERS, [REFERENCE]].map((each) => cpuSeconds(machine, each)));
     const before = await used();
     await sleep(MEASURED_MS);
-    const [cpuPercent, ownersPercent] = (await used()).map((seconds, at) => (100_000 * (seconds - before[at]!)) / MEASURED_MS);
+    const [cpuPercent, ownersPercent, referencePercent] = (await used()).map(
+      (seconds, at) => (100_000 * (seconds - before[at]!)) / MEASURED_MS,
+    );
     const rollups = `$(sed 's#.*#/proc/&/smaps_rollup#' /sys/fs/cgroup/${WATCH}/cgroup.procs)`;
     const sumMb = async (field: string): Promise<number> =>
       Number(await machine.run(`cat ${rollups} | awk '/^${field}:/ { sum += $2 } END { print sum / 1024 }'`));
@@ -57,6 +64,7 @@ it.each([
 
     const figures = {
       cpuPercent: cpuPercent!,
+      timesReference: cpuPercent! / referencePercent!,
       ownersPercent: ownersPercent!,
       pssMb,
       ownMb,
