@@ -1,9 +1,11 @@
 // The daily work on a database in a fleet. Three agents on this machine stand for three hosts.
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
 import { expectFailure, killQuietly, useBench } from '../support/reknit-command.js';
 
 const HOSTS = ['a', 'b', 'c'];
@@ -26,7 +28,7 @@ function declare(cache?: object): void {
   const fleet = { hosts, secret: 'secret', store: `127.0.0.1:${first}`, remoteCommands: true };
   const idle = { driver: 'process', command: ['sleep', '1000'], hosts: ['a'] };
   const own = {
-    driver: 'redis',
+    ...OPEN_REDIS,
     data: `data/\${subject}`,
     ports: HOSTS.map(portOf),
     verify: [{ soak: '1s' }],

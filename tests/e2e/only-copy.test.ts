@@ -1,4 +1,5 @@
 // A real PostgreSQL and a real Redis with one instance, whose project is moved or copied, or whose data are lost.
+
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { freePortBlock } from '../support/ports.js';
 import { isRoot } from '../support/postgres-servers.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, type Ended, Workbench } from '../support/reknit-command.js';
 
 const PASSWORD = 'password-of-a-test';
@@ -29,7 +31,7 @@ const DATABASES = {
     read: (port: number) => psql(port, 'table notes'),
   },
   redis: {
-    fields: {},
+    fields: OPEN_REDIS,
     log: 'appendonlydir',
     write: (port: number, note: string) => output('redis-cli', '-e', '-p', `${port}`, 'rpush', 'notes', note),
     read: (port: number) => output('redis-cli', '-p', `${port}`, 'lrange', 'notes', '0', '-1'),

@@ -1,8 +1,10 @@
 // The agent on a machine that takes away what it relies on: parts of /proc, its Node.js, its keeper, flock and cgroups.
+
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { describe } from 'vitest';
 import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
 import { type ApplySite, test } from '../support/apply-site.js';
+import { OWN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, LAUNCHER, type Running } from '../support/reknit-command.js';
 import { PASSWORD, send } from '../support/sentinel-site.js';
 
@@ -16,7 +18,7 @@ const afterMount = (site: ApplySite, mount: string, ...words: readonly string[])
 
 function declareRedis(site: ApplySite): void {
   site.write('db.env', `REDIS_PASSWORD=${PASSWORD}\n`);
-  const db = { driver: 'redis', instances: 2, ports: site.port + 2, data: `var/\${subject}`, envFile: 'db.env' };
+  const db = { ...OWN_REDIS, instances: 2, ports: site.port + 2, data: `var/\${subject}`, envFile: 'db.env' };
   site.declare({ db: { ...db, replication: { proxy: site.port + 4 } } }, { cluster: { nodes: 1, clientPort: site.port } });
 }
 

@@ -1,4 +1,5 @@
 // A real Redis with three instances on the dashboard and in the commands: its roles, a switchover, and a failover that needs an approval.
+import { userInfo } from 'node:os';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { launchBrowser } from '../support/browser.js';
@@ -13,7 +14,7 @@ let agent: DashboardClient;
 
 beforeAll(async () => {
   const port = await freePortBlock();
-  const db = `{ driver: redis, instances: 3, ports: ${port + 10}, data: "${bench.path('var')}/\${subject}", verify: [{ soak: 1s }] }`;
+  const db = `{ driver: redis, user: ${userInfo().username}, env: { REDIS_PASSWORD: "" }, instances: 3, ports: ${port + 10}, data: "${bench.path('var')}/\${subject}", verify: [{ soak: 1s }] }`;
   bench.write('reknit.yaml', `data: d\ncluster: { nodes: 1, clientPort: ${port} }\ncomponents:\n  db: ${db}\n`);
   const running = bench.start('up', '-f', 'reknit.yaml');
   browser = await launchBrowser();

@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a reknit.yaml
 // A change of the declared passwords, on one machine and in fleets, with real servers.
+
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
 import { ACCOUNT, isRoot, scratch } from '../support/postgres-servers.js';
+import { OWN_REDIS } from '../support/redis-choices.js';
 import { type Ended, expectFailure, killWorkingIn, type Status } from '../support/reknit-command.js';
 
 const PATIENCE = { timeout: 120_000, interval: 1000 };
@@ -28,7 +30,7 @@ async function openSite() {
   });
   const common = { data: join(top, '${subject}'), ...QUICK };
   const db = { ...common, driver: 'postgres', ...(isRoot && { user: 'postgres' }), ports: first + 50, databases: ['shop'] };
-  const cache = { ...common, driver: 'redis', ports: first + 60 };
+  const cache = { ...common, ...OWN_REDIS, ports: first + 60 };
   const admitsShop = (PGPASSWORD: string, host = '127.0.0.1'): boolean => {
     const words = ['-Xw', '-h', host, '-p', `${db.ports}`, '-U', 'shop', '-c', 'select'];
     return spawnSync(join(findBinaries(undefined), 'psql'), words, { env: { PGPASSWORD } }).status === 0;

@@ -1,4 +1,5 @@
 // A real Redis on one machine, in a file without `cluster:`. Its store is made for it, also while programs run.
+
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import { createClient } from '@reknit/client';
 import { expect, test } from 'vitest';
 import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
+import { OPEN_REDIS, OWN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, expectFailure, useBench, type Workbench } from '../support/reknit-command.js';
 
 const LEASE_MS = 10_000;
@@ -32,7 +34,7 @@ async function succeeds(bench: Workbench, ...words: readonly string[]): Promise<
 test('a database takes writes before its app starts, and its store shows only when it is ill', async () => {
   const bench = useBench();
   const port = await freePortBlock();
-  const cache = { driver: 'redis', data: 'var/cache', ports: port, replication: { proxy: port + 1 }, ...QUICK };
+  const cache = { ...OPEN_REDIS, data: 'var/cache', ports: port, replication: { proxy: port + 1 }, ...QUICK };
   bench.write('reknit.yaml', { components: { cache, app: writer(port + 1) } });
   expect(await succeeds(bench, 'config', 'check', '--strict')).toContain('a private store');
   expect(await succeeds(bench, 'up', '-d', '-f', 'reknit.yaml')).not.toMatch(/\bn1\b/);
@@ -93,7 +95,7 @@ async function callEmpty(endpoint: string, path: string, metadata: object = {}):
 
 test('the private store serves only health checks without the secret, until a cluster on its port opens it', async () => {
   const bench = useBench();
-  const components = { cache: { driver: 'redis', data: 'var/cache', ports: await freePortBlock(), ...QUICK } };
+  const components = { cache: { ...OPEN_REDIS, data: 'var/cache', ports: await freePortBlock(), ...QUICK } };
   bench.write('reknit.yaml', { components });
   await succeeds(bench, 'up', '-d', '-f', 'reknit.yaml');
   const { endpoint } = bench.status().members[0]!;
@@ -127,7 +129,7 @@ test('the daily commands name no member, replica or election, and exec reaches t
   const bench = useBench();
   const port = await freePortBlock();
   bench.write('cache.env', 'REDIS_PASSWORD=of-the-cache\n');
-  const cache = { driver: 'redis', data: 'var/cache', ports: port, envFile: 'cache.env', backup: { to: 'backups' }, ...QUICK };
+  const cache = { ...OWN_REDIS, data: 'var/cache', ports: port, envFile: 'cache.env', backup: { to: 'backups' }, ...QUICK };
   bench.write('reknit.yaml', { components: { cache } });
   const expectPlain = async (line: string, code = 0): Promise<void> => {
     const ended = await bench.command(...line.split(' '));
@@ -163,7 +165,7 @@ test('apply adds a database and then a cluster, and the programs, the data and t
   const up = await bench.begin();
   const [pid, agent] = [pidOf('web-1'), bench.agent()];
 
-  const components = { web, cache: { driver: 'redis', data: 'var/cache', ports: port, ...QUICK }, app: writer(port) };
+  const components = { web, cache: { ...OPEN_REDIS, data: 'var/cache', ports: port, ...QUICK }, app: writer(port) };
   bench.write('reknit.yaml', { components });
   expect(await apply('--dry-run')).toMatchObject({ outcome: 'dry-run', addedStore: 'private' });
   expect([bench.agent(), bench.status().members]).toEqual([agent, []]);
@@ -190,7 +192,7 @@ test('a taken port of a database ends the first start, and later apply gives it 
   await once(stranger, 'listening');
   const idle = { command: ['sleep', '1000'], ...QUICK };
   const declare = (ports: number, others: object = { idle }): void =>
-    bench.write('reknit.yaml', { components: { cache: { driver: 'redis', data: 'var/cache', ports, ...QUICK }, ...others } });
+    bench.write('reknit.yaml', { components: { cache: { ...OPEN_REDIS, data: 'var/cache', ports, ...QUICK }, ...others } });
   const expectRefusal = async (): Promise<void> => {
     expectFailure(await bench.command('up', '-d', '-f', 'reknit.yaml'), 1, `port ${port} is already in use`);
     expect(bench.processes(bench.path('.reknit'))).toEqual([]);

@@ -1,5 +1,6 @@
 // examples/redis under `reknit up`, with real servers.
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { DashboardClient } from '../support/dashboard-client.js';
@@ -23,7 +24,9 @@ async function openSite() {
   });
   site.write('cache.env', `REDIS_PASSWORD=${PASSWORD}\n`);
   const declare = (from: string, to: string): void => {
-    const text = `${EXAMPLE.replace(from, to)}    envFile: cache.env\n`;
+    const text = EXAMPLE.replace(from, to)
+      .replace(/env: .*/, 'envFile: cache.env')
+      .replace('# user: redis', `user: ${userInfo().username}`);
     site.write(
       'reknit.yaml',
       text.replace(/\b73\d\d\b/g, (each) => `${port(Number(each))}`),

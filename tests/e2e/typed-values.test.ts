@@ -1,6 +1,7 @@
 // Values that would not arrive as they were typed are refused, except where an older version already runs with them.
 import { execFileSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
 import { COMMAND_PACE, type Ended, useBench } from '../support/reknit-command.js';
@@ -15,6 +16,7 @@ const redis = (port: number, ...words: readonly string[]): string =>
 
 const cacheWith = (port: number, ...lines: readonly string[]): string =>
   ['components:\n  cache:', 'driver: redis', `ports: ${port}`, 'verify: [{ soak: 100ms }]', ...lines].join('\n    ');
+const OWN_USER = `user: ${userInfo().username}`;
 
 async function succeeded(command: Promise<Ended>): Promise<string> {
   const { code, output, errors } = await command;
@@ -28,13 +30,13 @@ test('up and apply refuse a new one, and backups below one new folder leave it o
   const top = 'data: var/reknit\n';
   bench.write('reknit.yaml', top + cacheWith(port, 'data: ~/cache'));
   expect(await bench.command(...UP)).toMatchObject({ code: 2, errors: expect.stringMatching(/:7:11 .*a home directory/) });
-  expect(await bench.command('config', 'check')).toMatchObject({ code: 0, output: expect.stringContaining('would not run') });
+  expect(await bench.command('config', 'check')).toMatchObject({ code: 2, output: expect.stringContaining('is refused') });
   expect(existsSync(bench.path('~'))).toBe(false);
 
   const declare = (password: string): void =>
     bench.write(
       'reknit.yaml',
-      top + cacheWith(port, 'data: var/cache', 'backup: backups/cache', `env:\n      REDIS_PASSWORD: ${password}`),
+      top + cacheWith(port, 'data: var/cache', 'backup: backups/cache', OWN_USER, `env:\n      REDIS_PASSWORD: ${password}`),
     );
   declare('"!k7Qw2"');
   await succeeded(bench.command(...UP));
@@ -66,10 +68,12 @@ test.skipIf(OLD === undefined)('a deployment of 0.6.0 keeps them and its data, a
   expect(await readAsStranger()).toContain('this is the private store');
   await expect.poll(() => bench.status().health, COMMAND_PACE).toBe('healthy');
   const fieldsIn = (said: string): readonly string[] =>
-    [...said.matchAll(/warning: .* components\.cache\.(\S+)/g)].map(([, name]) => name!);
-  const fields = ['data', 'backup', 'log', 'settings.unixsocketperm', 'env.REDIS_PASSWORD'];
+    [...said.matchAll(/warning: (?:\S+ +)?components\.cache\.(\S+)/g)].map(([, name]) => name!);
+  const typed = ['data', 'backup', 'log', 'settings.unixsocketperm', 'env.REDIS_PASSWORD'];
+  const fields = process.getuid?.() === 0 ? [...typed, 'user'] : typed;
   expect(fieldsIn(await succeeded(bench.command('apply', '-f', 'reknit.yaml')))).toEqual(fields);
   expect(redis(port, 'info', 'server')).toContain(server);
+  expect(JSON.parse(await succeeded(bench.command('status', '--json'))).unsafe).toHaveLength(fields.length);
 
   await succeeded(bench.command('down'));
   expect(fieldsIn(await succeeded(bench.command(...UP)))).toEqual(fields);
@@ -77,7 +81,10 @@ test.skipIf(OLD === undefined)('a deployment of 0.6.0 keeps them and its data, a
   expect(await readAsStranger()).toContain('this is the private store');
 
   // The cures that the warnings name keep the data too.
-  bench.write('reknit.yaml', cacheWith(port, 'data: ./~/cache', 'backup: ./ann@nas.invalid:/cache'));
+  bench.write(
+    'reknit.yaml',
+    cacheWith(port, 'data: ./~/cache', 'backup: ./ann@nas.invalid:/cache', OWN_USER, 'env: { REDIS_PASSWORD: "" }'),
+  );
   expect(fieldsIn(await succeeded(bench.command('apply', '-f', 'reknit.yaml')))).toEqual([]);
   expect(redis(port, 'get', 'kept')).toBe('yes');
 });

@@ -1,10 +1,12 @@
 // Three hosts in network namespaces, whose router drops a program's port, and then every packet of one host again and again.
+
 import { readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt } from '@reknit/base';
 import { findProcesses, killQuietly, Namespace } from '@reknit/drill/rig';
 import { expect, onTestFinished, test } from 'vitest';
 import { PATIENCE } from '../support/changing-fleet.js';
+import { OWN_REDIS } from '../support/redis-choices.js';
 import { LAUNCHER, Workbench } from '../support/reknit-command.js';
 
 const HOSTS = ['a', 'b', 'c'];
@@ -47,7 +49,7 @@ async function openFleet() {
     pages: [{ command: ['sh', '-c', `cat >> ${bench.path('pages')}; echo >> ${bench.path('pages')}`] }],
     components: {
       db: {
-        driver: 'redis',
+        ...OWN_REDIS,
         hosts: HOSTS,
         data: `\${subject}`,
         env: { REDIS_PASSWORD: 'a-password' },

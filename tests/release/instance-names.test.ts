@@ -33,7 +33,13 @@ test.runIf(RELEASED)(
     const declare = (hosts: readonly string[]) => {
       const common = { hosts, data: join(data, '${subject}'), ...(isRoot && { user: 'postgres' }) };
       const db = { ...common, driver: 'postgres', ports: port + 50, envFile: 'db.env', replication: { proxy: port + 55 } };
-      const cache = { ...common, driver: 'redis', ports: port + 60, settings: { appendonly: 'no', save: '' } };
+      const cache = {
+        ...common,
+        driver: 'redis',
+        env: { REDIS_PASSWORD: '' },
+        ports: port + 60,
+        settings: { appendonly: 'no', save: '' },
+      };
       bench.write('reknit.yaml', { fleet, components: { db, cache } });
     };
     for (const directory of [data, bench.directory]) fs.chmodSync(directory, 0o755);

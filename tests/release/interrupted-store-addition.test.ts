@@ -1,16 +1,18 @@
 // `reknit apply` is killed again and again while it adds a store to a running machine, each time one step later.
+
 import { execFileSync } from 'node:child_process';
 import { attempt } from '@reknit/base';
 import { readLayout } from '@reknit/operations/cluster';
 import { expect } from 'vitest';
 import { test } from '../support/apply-site.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE } from '../support/reknit-command.js';
 
 test('an interrupted addition of a store restarts no program, and apply finishes it', { timeout: 900_000 }, async ({ site }) => {
   const port = site.port + 3;
   const redis = (...words: string[]): string => `${execFileSync('redis-cli', ['-p', `${port}`, ...words])}`.trim();
   const isMarked = (): boolean => readLayout(site.path('.reknit'))?.isBeingAdded === true;
-  const components = { web: site.web('v1'), cache: { driver: 'redis', data: 'var/cache', ports: port } };
+  const components = { web: site.web('v1'), cache: { ...OPEN_REDIS, data: 'var/cache', ports: port } };
   site.declare({ web: components.web });
   expect(await site.command('up', '-d', '-f', 'reknit.yaml')).toMatchObject({ code: 0 });
   const served = await site.served();

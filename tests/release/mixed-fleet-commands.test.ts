@@ -1,10 +1,12 @@
 // Every command that reaches another host, in a fleet of which half runs the last release.
+
 import { existsSync, readFileSync } from 'node:fs';
 import { agentLogPath } from '@reknit/host/agent';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { DashboardClient } from '../support/dashboard-client.js';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, expectFailure, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
 import { RELEASES } from '../support/releases.js';
@@ -40,7 +42,7 @@ describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', () => {
         [
           `db-${host}`,
           {
-            driver: 'redis',
+            ...OPEN_REDIS,
             hosts: [host],
             ports: port + 5 + at,
             data: fleet.path(`var-${host}`),

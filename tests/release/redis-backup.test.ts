@@ -9,6 +9,7 @@ import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
 import { expectFailure, type Status, useBench, Workbench } from '../support/reknit-command.js';
 import { BackupChecker } from '../truth/database-backup.js';
 
@@ -25,7 +26,7 @@ async function openSite(db: object, backup: object = {}) {
   });
   site.write('db.key', 'k'.repeat(32));
   const usual = {
-    driver: 'redis',
+    ...OPEN_REDIS,
     ports: first + 2,
     data: `var/\${subject}`,
     backup: { to: PLACE, keyFile: 'db.key', ...backup },
@@ -162,7 +163,7 @@ test('a host without an instance adds and takes a backup, and a side copy needs 
   const [fleet, port] = [useBench(new Fleet()), await freePortBlock()];
   const section = { ...fleet.section(['a', 'b'], port + 3), store: `127.0.0.1:${port}`, remoteCommands: true };
   const idle = { driver: 'process', command: ['sleep', '1000'], hosts: ['a'] };
-  const db = { driver: 'redis', hosts: ['b'], ports: port + 5, data: fleet.path('var'), verify: [{ soak: '1s' }] };
+  const db = { ...OPEN_REDIS, hosts: ['b'], ports: port + 5, data: fleet.path('var'), verify: [{ soak: '1s' }] };
   const declare = (fields: object) =>
     fleet.write('reknit.yaml', { fleet: section, components: { idle, db: { ...db, ...fields } } });
   declare({});

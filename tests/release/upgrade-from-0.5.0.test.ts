@@ -1,4 +1,5 @@
 // What came with level 9: the upgrade of a single machine by one command, and the fields that a fleet refuses until it is upgraded.
+
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { newestLevel } from '@reknit/base';
@@ -8,6 +9,7 @@ import { testMixedBackup } from '../scenarios/mixed-backup.js';
 import { testSideBySide, testUpgradeOfMachines } from '../scenarios/rolling-upgrade.js';
 import { test } from '../support/apply-site.js';
 import { underLoad } from '../support/http-load.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, type Ended, LAUNCHER } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
 import { RELEASES } from '../support/releases.js';
@@ -23,7 +25,7 @@ async function succeeded(command: Promise<Ended>): Promise<string> {
 describe.skipIf(OLD === undefined)('from 0.5.0', { timeout: 600_000 }, () => {
   test.for([1, 3])('upgrade restarts each member of %i, and neither app nor database', async (nodes, { site }) => {
     const [redisPort, clientPort] = [site.port + 3, site.port + 6];
-    const cache = { driver: 'redis', data: 'var/cache', ports: redisPort };
+    const cache = { ...OPEN_REDIS, data: 'var/cache', ports: redisPort };
     const redis = (...words: string[]): string => `${execFileSync('redis-cli', ['-p', `${redisPort}`, ...words])}`.trim();
     const cluster = { nodes, clientPort };
     site.declare({ web: site.web('v1'), cache }, { cluster });

@@ -1,4 +1,5 @@
 // A fleet on this machine whose hosts come and go. Each has its own copy of reknit.yaml, and there is a Redis with a proxy.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterConfiguration } from '@reknit/client';
@@ -7,6 +8,7 @@ import { createNodeProcesses } from '@reknit/runtime/node';
 import { Redis } from 'ioredis';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
 import { freePortBlock } from './ports.js';
+import { OWN_REDIS } from './redis-choices.js';
 import { COMMAND_PACE, type Ended, killQuietly, type Running, type Status, Workbench } from './reknit-command.js';
 
 const PASSWORD = 'a-password';
@@ -35,7 +37,7 @@ export class ChangingFleet extends Workbench {
     });
     fleet.writeSecret();
     const agents = Object.fromEntries(hosts.map((host) => [host, `${addressOf(host)}:${port + 40}`]));
-    const redis = { driver: 'redis', hosts, ports: port + 45, data: `\${subject}`, env: { REDIS_PASSWORD: PASSWORD } };
+    const redis = { ...OWN_REDIS, hosts, ports: port + 45, data: `\${subject}`, env: { REDIS_PASSWORD: PASSWORD } };
     const file = {
       fleet: { hosts: agents, secret: 'secret', remoteCommands: true },
       cluster: { nodes: 'per-host', clientPort: port, ...cluster },

@@ -1,7 +1,9 @@
 // Three Redis servers named `db` with a sentinel before them: Reknit's, or Redis Sentinel itself.
+
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import { freePortBlock } from './ports.js';
+import { OWN_REDIS } from './redis-choices.js';
 import { COMMAND_PACE, killQuietly, Workbench } from './reknit-command.js';
 
 export const PASSWORD = 'a-password';
@@ -36,7 +38,7 @@ export async function underReknit() {
   const common = await openSite();
   const { site, first, servers, sentinel } = common;
   site.write('db.env', `REDIS_PASSWORD=${PASSWORD}\n`);
-  const db = { driver: 'redis', instances: 3, ports: servers, data: `var/\${subject}`, envFile: 'db.env' };
+  const db = { ...OWN_REDIS, instances: 3, ports: servers, data: `var/\${subject}`, envFile: 'db.env' };
   const replication = { sentinel, route: sentinel + 1 };
   site.write('reknit.yaml', { cluster: { nodes: 1, clientPort: first }, components: { db: { ...db, replication } } });
   onTestFinished(async () => void (await site.command('down')));

@@ -1,4 +1,5 @@
 // The parts of reknit.yaml that are the same in every world.
+import { OPEN_REDIS, OWN_REDIS } from '../support/redis-choices.js';
 import { type Component, componentsOf, DECLARED, type Deployment, type Edition, INSTANCES, isFleet, JOB } from './world.js';
 
 export interface Programs {
@@ -44,13 +45,13 @@ export function declareComponents(deployment: Deployment, edition: Edition, prog
     replication: { budget: 100, ...proxyOf('db') },
     data: `data/\${subject}`,
     ...(isFleet(deployment) ? { hosts } : { instances: INSTANCES.db }),
-    ...(workload === 'redis' && { settings: REDIS }),
+    ...(workload === 'redis' && { ...OWN_REDIS, settings: REDIS }),
   };
   const job = { driver: 'process', oneShot: true, env: { VERSION: edition.web }, ...inFleet({ hosts: hosts.slice(-1) }) };
   const declare = (name: Component): object => ({
     ...(name === 'db' ? database : program(name)),
     ports: programs.firstPortOf(name),
-    env: { VERSION: edition[name] },
+    env: { VERSION: edition[name], ...(name === 'db' && workload === 'redis' && OPEN_REDIS.env) },
     ...programs.fieldsOf(name),
   });
   return {

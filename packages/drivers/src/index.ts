@@ -16,6 +16,7 @@ export { type Expansion, expandKind } from './kinds/expand-kind.js';
 export { ADDRESS_VARIABLE } from './kinds/kind.js';
 export { backupObstacle, kindObstacle, setUpObstacle } from './kinds/kind-obstacle.js';
 export { type InstancePasswords, ReplicationDrivers } from './kinds/replication-drivers.js';
+export { objectionsTo } from './kinds/unsafe-declarations.js';
 export { listeningPorts, socketsHeldBy } from './listening-ports.js';
 export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
 export { readLastLine, readRefusal, readRemoval } from './node/exit-files.js';

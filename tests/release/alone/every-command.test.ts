@@ -17,7 +17,7 @@ const GENERATING = `    user: www-data
     recover: { dependsOn: [migrate, db-proxy] }
   migrate: { driver: process, command: "true", cwd: /srv/web/current, oneShot: true, oncePerFleet: true }
   db: { driver: postgres, user: postgres, data: /srv/db, envFile: db.env, settings: { shared_buffers: 16MB }, replication: { proxy: 6432 }, verify: [{ soak: 200ms }] }
-  cache: { driver: redis, data: /srv/cache, envFile: db.env, replication: { proxy: 6390, sentinel: 26379 }, backup: { to: /mnt/cache }, verify: [{ soak: 200ms }] }
+  cache: { driver: redis, user: root, data: /srv/cache, envFile: db.env, replication: { proxy: 6390, sentinel: 26379 }, backup: { to: /mnt/cache }, verify: [{ soak: 200ms }] }
 backup: /mnt/reknit
 pages: [{ command: ["true"] }]
 `;

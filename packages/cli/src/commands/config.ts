@@ -26,8 +26,8 @@ export async function configCheck(
   named: string | undefined,
   { json = false, strict = false, file = named ?? nearbyFile() ?? FILE_DEFAULT, ...where }: CheckOptions,
 ): Promise<number> {
-  const { file: read, problems, warnings: doubts, obstacles, remarks } = await checkFile(file, where);
-  const ok = read !== undefined && !(strict && doubts.length > 0);
+  const { file: read, problems, warnings: doubts, obstacles, refusals, remarks } = await checkFile(file, where);
+  const ok = read !== undefined && refusals.length === 0 && !(strict && doubts.length > 0);
   const warnings = [...doubts, ...remarks];
   if (json)
     jsonDocument<'config'>({
@@ -38,12 +38,14 @@ export async function configCheck(
       ...(warnings.length > 0 && { warnings }),
       ...(obstacles.length > 0 && { obstacles }),
     });
-  else if (read !== undefined) describe(`${file} ${verdict({ warnings, obstacles })}`, read);
+  else if (read !== undefined) describe(`${file} ${refusals.length > 0 ? 'is refused' : verdict({ warnings, obstacles })}`, read);
   else {
     for (const problem of problems) console.error(sanitize(lineOf(file, problem)));
     console.error(`${plural(problems.length, 'mistake')} in ${sanitize(file)}`);
   }
-  if (!json) for (const warning of warnings) console.error(sanitize(`warning: ${warning}`));
+  const others = json ? [] : warnings.filter((each) => !refusals.includes(each));
+  for (const warning of others) console.error(sanitize(`warning: ${warning}`));
+  for (const refusal of refusals) console.error(sanitize(refusal));
   return ok ? EXIT.ok : EXIT.usage;
 }
 

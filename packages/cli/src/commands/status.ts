@@ -13,6 +13,8 @@ import {
   siteOf,
   subjectAt,
   task,
+  type UnsafeSetting,
+  unsafeSettingsIn,
 } from '@reknit/operations/cluster';
 import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
 import { planSentence } from '@reknit/operations/reconfigure';
@@ -39,7 +41,7 @@ export interface StatusOptions extends QueryOptions {
   readonly local?: boolean;
 }
 
-type Report = ClusterStatus & { readonly instances: readonly InstanceRow[] };
+type Report = ClusterStatus & { readonly instances: readonly InstanceRow[]; readonly unsafe?: readonly UnsafeSetting[] };
 
 /** The report when no cluster was found. */
 const NOWHERE: Report = {
@@ -58,7 +60,8 @@ export const STATUS = task(
   v.object({ local: v.exactOptional(v.boolean()) }),
   async (options: StatusOptions): Promise<Report> => {
     const report = await readStatus(addressed(options), options.local === true ? 'local' : 'fleet');
-    return { ...report, instances: report.agent === undefined ? [] : instancesOf(report.agent, report.members) };
+    const instances = report.agent === undefined ? [] : instancesOf(report.agent, report.members);
+    return { ...report, instances, unsafe: unsafeSettingsIn(report.cluster.dataDir) };
   },
 );
 
@@ -91,12 +94,14 @@ function reportJson({
   plan,
   upgrade,
   instances,
+  unsafe = [],
 }: Report): Output<'status'> {
   return {
     format: 1,
     health,
     conditions,
     notices: noticesAmong(conditions),
+    ...(unsafe.length > 0 && { unsafe }),
     dataDir: cluster.dataDir ?? null,
     members: members.map(({ endpoint, name, role, ...rest }) => {
       const subject = subjectAt(agent, endpoint);
@@ -191,6 +196,7 @@ function show(terminal: Terminal, report: Report): void {
   const ofStore = agent?.backup === undefined ? [] : backupLines(paint, agent.backup, Date.now());
   for (const line of [...ofStore, ...databaseBackupLines(paint, conditions)]) terminal.line(line);
   showAgent(terminal, agent);
+  for (const { text } of report.unsafe ?? []) terminal.line(`  ${paint.red('unsafe')}  ${text}`);
   const note = noteOnOtherDirectory(cluster);
   if (note !== undefined) terminal.line(`  ${paint.yellow('note')}  ${note}`);
   terminal.line(`  ${report.silentPid === undefined ? adviceOf(asked, Date.now()) : silentAgentSentence(report.silentPid)}`);

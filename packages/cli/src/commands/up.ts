@@ -5,11 +5,14 @@ import type { ProcessComponent } from '@reknit/drivers';
 import {
   awaitOwnName,
   DATA_DEFAULT,
+  deployedDeclaration,
   deploymentIn,
   directoryToStart,
   hasCluster,
   isAgentRunning,
   isAnythingRunning,
+  judgeStart,
+  keepDeployed,
   keyspacePortsOf,
   type Layout,
   NO_FILE,
@@ -19,17 +22,19 @@ import {
   pathToStart,
   placementFlagsOf,
   planUp,
+  type ReadSettings,
   readSettings,
+  refusalOf,
   refuseAgentOfOtherContainer,
-  refuseMisreadings,
   rememberTryHere,
   requireLinux,
   storageFlagsOf,
+  type UpPlan,
   withJoining,
   withRecordedHosts,
   withRunningHomes,
 } from '@reknit/operations/cluster';
-import { invalidError, reasonOf } from '@reknit/operations/common';
+import { invalidError, reasonOf, warnings } from '@reknit/operations/common';
 import { ask, isAttended } from '../ask.js';
 import { isInForeground } from '../invocation.js';
 import { note } from '../output/events.js';
@@ -78,7 +83,6 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const settings = file === undefined ? undefined : await readSettings(file, 'nothing was started');
   const written = settings?.file ?? NO_FILE;
   const data = pathToStart(directoryToStart(rest.data, written));
-  if (settings !== undefined) refuseMisreadings(settings, resolve(data), 'nothing was started');
   const read = withRecordedHosts(file, written, data);
   const { tls, metricsPort } = read;
   const declaredKeyspaces = read.cluster?.keyspaces;
@@ -90,7 +94,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
     json ? jsonLine<'up'>({ kind: 'note', at: Date.now(), text }) : note(terminalFor({ json }), text),
   );
   const plan = await withRunningHomes(planned, read);
-  const declaration = file === undefined ? undefined : await namedStartDeclaration(file, read, plan);
+  const declaration = settings && (await safeDeclaration({ ...settings, file: read }, plan));
   const { dataDir, layout, components } = { ...plan, ...declaration };
   const host = await withJoining(plan, tls);
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
@@ -121,6 +125,20 @@ async function declaredStart(options: UpOptions): Promise<Start> {
       isBrief: inBackground && !verbose && !json,
     },
   ];
+}
+
+/** A boot runs what is deployed, even if a refused change was left in the file. @throws OperationError */
+async function safeDeclaration(settings: ReadSettings, plan: UpPlan): ReturnType<typeof namedStartDeclaration> {
+  const { path, file } = settings;
+  const judged = await judgeStart(settings, plan);
+  if (judged.refused.length === 0) {
+    keepDeployed(path, plan.dataDir, judged);
+    return await namedStartDeclaration(path, file, plan);
+  }
+  const deployed = process.env.NOTIFY_SOCKET === undefined ? undefined : deployedDeclaration(plan.dataDir);
+  if (deployed === undefined) throw refusalOf(path, judged.refused, 'nothing was started');
+  warnings.publish(`warning: ${refusalOf(path, judged.refused, 'what was deployed before is started instead').message}`);
+  return deployed;
 }
 
 /** A unit whose main process has failed cannot stop the programs that live on. So it takes them back even if the file has a mistake. */

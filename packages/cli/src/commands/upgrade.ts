@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { findCluster, unsafeSettingsIn } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import {
   checkMachine,
@@ -39,7 +40,9 @@ export async function upgrade({ run, yes, ...flags }: UpgradeFlags): Promise<num
   const rolled = await (machine === undefined ? rollUpgrade(options) : upgradeMachine(machine, options)).finally(
     terminal.endProgress,
   );
-  if (flags.json === true) jsonDocument<'upgrade-steps'>({ format: 1, ...rolled });
+  const unsafe = flags.back === true ? [] : unsafeSettingsIn(machine ?? findCluster(flags.endpoints).dataDir);
+  for (const { text } of unsafe) terminal.line(`  ${terminal.paint.red('unsafe')}  ${text}`);
+  if (flags.json === true) jsonDocument<'upgrade-steps'>({ format: 1, ...rolled, ...(unsafe.length > 0 && { unsafe }) });
   return EXIT.ok;
 }
 

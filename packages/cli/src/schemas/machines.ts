@@ -1,7 +1,7 @@
 // The output of the commands that prepare, upgrade and examine machines.
 import { BASE_FACT, flag, integer, list, oneOf, ordinal, ROOT_CAUSE, text, texts } from '@reknit/host/commands';
 import * as v from 'valibot';
-import { document, object, rows, TIME } from './parts.js';
+import { document, object, rows, TIME, UNSAFE } from './parts.js';
 
 const WRITTEN = texts('The files that this command has written.');
 const SNAPSHOT = {
@@ -161,6 +161,7 @@ export const MACHINE_OUTPUTS = {
       snapshot: v.nullable(object(SNAPSHOT, 'the data from before the upgrade')),
       changed: texts('the hosts that this run has changed'),
       remaining: texts('the hosts to change, in order'),
+      unsafe: UNSAFE,
     },
   ),
 };

@@ -51,6 +51,12 @@ export const PLAN = v.nullable(
   ),
 );
 
+export const UNSAFE = v.optional(
+  rows(
+    { component: v.nullable(text()), text: text('the field, the harm and the cure') },
+    'Deployed settings that a new or changed declaration is refused for. It is absent if there are none.',
+  ),
+);
 export const RELEASE = {
   component: text(),
   name: text(),

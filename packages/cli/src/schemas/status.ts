@@ -1,7 +1,19 @@
 // The output of `reknit status`.
 import { anyObject, COMMANDS, CONDITION, flag, integer, list, number, oneOf, PHASE, text, texts } from '@reknit/host/commands';
 import * as v from 'valibot';
-import { DEPLOYED_RELEASE, document, INSTANCE, MEMBER_ROLE, object, optionals, PID, PLAN, PROTOCOL, rows } from './parts.js';
+import {
+  DEPLOYED_RELEASE,
+  document,
+  INSTANCE,
+  MEMBER_ROLE,
+  object,
+  optionals,
+  PID,
+  PLAN,
+  PROTOCOL,
+  rows,
+  UNSAFE,
+} from './parts.js';
 
 const REPLICA = {
   protocol: PROTOCOL,
@@ -102,6 +114,7 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   rollout: v.nullish(
     anyObject('The latest change of the declaration: revision, by, phase, and changes and steps as in apply.schema.json.'),
   ),
+  unsafe: UNSAFE,
   releases: v.optional(
     rows({
       ...DEPLOYED_RELEASE,

@@ -77,6 +77,11 @@ export type DeclaredCommand = Output<typeof timedCommand>;
 
 export const hook = shorthand('run', words, timedCommand);
 
+/** In a Compose file, a name without a value passes the caller's variable on. Here the secret would be empty. */
+const SECRET_NAME = /PASSWORD|SECRET/i;
+const NO_SECRET =
+  'has no value, so it would be empty: write the value, move it into an  envFile: , or write  ""  to leave it empty';
+
 /** A map of templates. Any scalar counts as the text that stands in the file. */
 export const texts = (expected: string): Schema<Readonly<Record<string, string>>> => ({
   ...named(
@@ -87,7 +92,8 @@ export const texts = (expected: string): Schema<Readonly<Record<string, string>>
           const each = given.get(name);
           checkVariables(each.source ?? each.wrong('a text') ?? '', each, scope);
           const value = each.source ?? '';
-          if (each.lostText !== undefined) each.misread(each.lostText, `${JSON.stringify(name)}:${JSON.stringify(value)}`);
+          const lost = each.lostText ?? (SECRET_NAME.test(name) && each.isUnquoted && value === '' ? NO_SECRET : undefined);
+          if (lost !== undefined) each.misread(lost, `${JSON.stringify(name)}:${JSON.stringify(value)}`);
           return [name, value];
         }),
       ),

@@ -19,7 +19,7 @@ export const DEFAULT_ACCOUNT: Account = { user: 'default', variable: PASSWORD_VA
 export function requirePassword(self: Endpoint, password: string): string {
   if (password !== '' || isLoopback(textOfEndpoint(self))) return password;
   throw new Error(
-    `other machines can reach ${textOfEndpoint(self)}, so it needs a password; put ${PASSWORD_VARIABLE} into an  envFile:`,
+    `other machines can reach ${textOfEndpoint(self)}, so it needs a password; put ${PASSWORD_VARIABLE} into an  envFile: , and remove an empty one from  env:`,
   );
 }
 

@@ -29,6 +29,7 @@ test.each([
   [variable('! more'), /for a tag/],
   [variable('&k7Qw2'), /for an anchor/],
   [variable('#k7Qw2'), /for a comment/],
+  [variable(''), /has no value/],
   [web('env: { PASSWORD: &k7Qw2 }'), /for an anchor/],
   [`x-env: &env { PASSWORD: !k7Qw2 }\n${web('env: { <<: *env }')}`, /for a tag/],
   [web('detect: [{ http: "http://a/", headers: { Token: !k7Qw2 } }]'), /for a tag/],
@@ -79,7 +80,8 @@ test.each([
 test.each([
   variable('"!k7Qw2"'),
   variable('!!str 0440'),
-  variable('# none yet'),
+  web('env:\n      COLOUR: # none yet'),
+  variable('""'),
   web('env: { A: &same , B: *same }'),
   setting('log_file_mode: "0440"'),
   setting('random_page_cost: 4.0'),

@@ -10,9 +10,9 @@ export { declaredAt, isComponentAt, type RemoteHost, refreshed, type Site, siteO
 export { type TaskLine, task } from './agent/task.js';
 export { type PagesOutcome, sendTestPages } from './agent/test-pages.js';
 export { notesOnPages } from './checks/check-pages.js';
-export { refuseMisreadings } from './checks/misreadings.js';
 export { freeBlock, isFree } from './checks/ports.js';
 export { requireLinux } from './checks/require-linux.js';
+export { keepDeployed, refusalOf, type UnsafeSetting, unsafeSettingsIn } from './checks/unsafe-declarations.js';
 export { chooseCopy, listCopies, planChoice } from './databases/copies.js';
 export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './databases/database-backup.js';
 export { databaseWarnings, describeUnreplicated } from './databases/database-warnings.js';
@@ -65,10 +65,11 @@ export { announceStopping } from './orders/stop-time.js';
 export { awaitStoppingAgent } from './orders/stopping-agent.js';
 export { awaitOwnName } from './start/await-own-name.js';
 export { withJoining } from './start/join-or-found.js';
-export { NO_FILE, type PlanOptions, planUp } from './start/plan-up.js';
+export { judgeStart } from './start/judge-start.js';
+export { NO_FILE, type PlanOptions, planUp, type UpPlan } from './start/plan-up.js';
 export { acquireRunLock } from './start/run-lock.js';
-export { completeSettings, lineOf, readSettings, readSettingsFile } from './start/settings.js';
-export { namedStartDeclaration, startDeclaration } from './start/start-declaration.js';
+export { completeSettings, lineOf, type ReadSettings, readSettings, readSettingsFile } from './start/settings.js';
+export { deployedDeclaration, namedStartDeclaration, startDeclaration } from './start/start-declaration.js';
 export { NO_LEADER, NothingStarts } from './start/start-failures.js';
 export { withRecordedHosts, withRunningHomes } from './start/start-hosts.js';
 export {

@@ -23,6 +23,7 @@ import { type Member, planHost, problemsOf, problemsOfFleet } from './plan.js';
 import { openRelease, type Release } from './release.js';
 import { RemoteHost } from './remote-host.js';
 import { type AskPassword, type Login, Ssh } from './ssh.js';
+import { deployedUnsafe, refusedAtFirstStart } from './unsafe-settings.js';
 
 export interface InstallOptions extends Login, ExecuteOptions {
   readonly tarball?: readonly string[];
@@ -111,7 +112,8 @@ async function planAll(
       return (mayDrift ? await driftOf(folder, host) : texts).map((text) => ({ host: host.name, text }));
     }),
   );
-  return { hosts: planned, problems: [...ofHosts.flat(), ...problemsOfFleet(situation).map((text) => ({ host: null, text }))] };
+  const ofFleet = [...problemsOfFleet(situation), ...refusedAtFirstStart(folder, machines)];
+  return { hosts: planned, problems: [...ofHosts.flat(), ...ofFleet.map((text) => ({ host: null, text }))] };
 }
 
 async function membersOf(hosts: readonly RemoteHost[]): Promise<readonly Member[] | undefined> {
@@ -156,7 +158,8 @@ async function carryOut(
     await checkFencing(hosts, folder.configDir);
     outcome = 'stopped';
     const advice = await new Executor(folder, hosts, options).run();
-    return { outcome: 'installed', problems, next: [...advice, ...adviceOn(folder, hosts, options)] };
+    const unsafe = options.start === false ? [] : await deployedUnsafe(hosts.map(({ host }) => host));
+    return { outcome: 'installed', problems, next: [...advice, ...unsafe, ...adviceOn(folder, hosts, options)] };
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     const name = hosts.find(({ host }) => error instanceof HostError && error.host === host.name)?.host.name;

@@ -170,7 +170,7 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
       text
         .replace('--bind 127.0.0.1', '--bind 0.0.0.0')
         .replace('/srv/shop/backups/db', '/mnt/shop/db')
-        .replace('driver: redis,', 'driver: redis, envFile: /srv/shop/broker.env,')
+        .replace(/env: \{ ?REDIS_PASSWORD: "" ?\}/, 'envFile: /srv/shop/broker.env')
         .replace(/^ {2}(worker|web):\n/gm, '$&    envFile: /srv/shop/broker.env\n')
         .replace(/^ {2}web:\n/m, '$&    instances: 2\n    whenCutOff: run\n'),
     );

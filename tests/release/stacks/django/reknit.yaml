@@ -6,7 +6,7 @@ components:
     envFile: secrets.env
     databases: [app]
     backup: { to: backups/db }
-  broker: { driver: redis, data: var/broker, ports: %REDIS% }
+  broker: { driver: redis, data: var/broker, ports: %REDIS%, env: { REDIS_PASSWORD: "" } }
   migrate:
     command: /usr/bin/python3 -m django migrate --settings notes.settings
     cwd: current

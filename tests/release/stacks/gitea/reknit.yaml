@@ -10,6 +10,7 @@ components:
     driver: redis
     data: var/cache
     ports: %REDIS%
+    env: { REDIS_PASSWORD: "" }
   web:
     command: gitea web --config app.ini --port ${port}
     cwd: current

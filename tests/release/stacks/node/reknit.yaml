@@ -3,6 +3,7 @@ components:
     driver: redis
     data: var/db
     ports: %REDIS%
+    env: { REDIS_PASSWORD: "" }
     backup: { to: backups/db }
   web:
     command: node server.mjs

@@ -23,7 +23,8 @@ export interface Declared {
 /** @throws OperationError */
 export async function declareDatabase(kind: DatabaseSubject, dataDir: string): Promise<Declared> {
   const { needsUser, passwordVariables } = DATABASES[kind];
-  const user = needsUser && process.geteuid?.() === 0 ? serverUser() : undefined;
+  const isRoot = process.geteuid?.() === 0;
+  const user = needsUser && isRoot ? serverUser() : undefined;
   const directory = join(dataDir, 'database');
   const password = randomBytes(16).toString('hex');
   const port = await freePortBlock(INSTANCES);
@@ -32,7 +33,8 @@ export async function declareDatabase(kind: DatabaseSubject, dataDir: string): P
   if (user !== undefined) for (const each of [dataDir, directory]) chmodSync(each, 0o711);
   writeFileSync(join(directory, 'db.env'), passwordVariables.map((name) => `${name}=${password}\n`).join(''), { mode: 0o600 });
   const file = join(directory, 'reknit.yaml');
-  writeFileSync(file, fileOf(DATABASES[kind], port, user));
+  // Root's Redis stays root, so that the drill runs in any directory. Only this process knows its password.
+  writeFileSync(file, fileOf(DATABASES[kind], port, user ?? (isRoot ? 'root' : undefined)));
   const ports = new Map(Array.from({ length: INSTANCES }, (_, at) => [`${COMPONENT}-${at + 1}`, port + at]));
   return { components: (await readSettingsFile(file)).components, ports, password };
 }

@@ -31,6 +31,7 @@ import { journalledInstances } from '../deployment/earlier-runs.js';
 import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from '../deployment/layout.js';
 import { isFleetFolder } from '../deployment/nearby-fleet.js';
 import { componentsOn } from '../fleet/fleet-host.js';
+import { judgeStart } from '../start/judge-start.js';
 import { type PlanOptions, planUp, type UpPlan } from '../start/plan-up.js';
 import { isMisreading, lineOf, readReknit } from '../start/settings.js';
 import { requireEtcdFiles } from '../store/existing-etcd.js';
@@ -41,7 +42,6 @@ import { requireOwnAddress, sharedPorts, startRefusals } from './check-start.js'
 import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
 import { expressionWarnings } from './expression-warnings.js';
 import { fileWarnings, passwordFileWarnings } from './file-warnings.js';
-import { newMisreadings } from './misreadings.js';
 import {
   inUse,
   isListenedOn,
@@ -51,6 +51,7 @@ import {
   requireListenable,
 } from './ports.js';
 import { unenforcedLimits } from './unenforced-limits.js';
+import { unsafeSettingsOf } from './unsafe-declarations.js';
 
 type Check = () => unknown;
 
@@ -61,6 +62,8 @@ export interface FileCheck {
   /** They include the obstacles. */
   readonly warnings: readonly string[];
   readonly obstacles: readonly string[];
+  /** The obstacles that are unsafe settings of a new or changed declaration. They fail every check. */
+  readonly refusals: readonly string[];
   /** Further warnings, which do not fail a strict check. */
   readonly remarks: readonly string[];
 }
@@ -72,18 +75,25 @@ interface CheckOptions extends Pick<PlanOptions, 'data' | 'host'> {
 
 export async function checkFile(path: string, options: CheckOptions): Promise<FileCheck> {
   const read = await readReknit(path);
-  if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [], remarks: [] };
+  if (!read.ok) return { problems: read.problems, warnings: [], obstacles: [], refusals: [], remarks: [] };
   const { file } = read;
   // The file in the folder of `reknit init` runs elsewhere, and `install` and `apply` check it there.
   const runsElsewhere = file.fleet !== undefined && options.host === undefined && isFleetFolder(dirname(path));
   const { warnings: ofFile = [] } = read;
-  const dataDir = orElse(() => resolve(directoryToStart(options.data, file)), undefined);
-  const refused: readonly Problem[] = dataDir === undefined ? [] : newMisreadings(file, ofFile.filter(isMisreading), dataDir);
-  const obstacles = [
-    ...refused.map((each) => lineOf(path, each)),
-    ...(runsElsewhere ? [] : await preflightProblems(file, options)),
+  const settings = { path, file, misreadings: ofFile.filter(isMisreading) };
+  const { replaces: _, ...where } = options;
+  const plan = runsElsewhere
+    ? undefined
+    : orElse(() => planUp(file, { ...where, data: directoryToStart(where.data, file) }), undefined);
+  // Without a plan nobody knows what is deployed.
+  const { refused, kept } =
+    plan === undefined ? { refused: [], kept: unsafeSettingsOf(settings) } : await judgeStart(settings, plan);
+  const refusals = refused.map(({ text }) => text);
+  const obstacles = [...refusals, ...(runsElsewhere ? [] : await preflightProblems(file, options))];
+  const doubts = [
+    ...ofFile.filter((each) => !isMisreading(each)).map((each) => lineOf(path, each)),
+    ...kept.map(({ text }) => text),
   ];
-  const doubts = ofFile.filter((each) => !refused.includes(each)).map((each) => lineOf(path, each));
   const warnings = [...doubts, ...expressionWarnings(file.components), ...unenforcedLimits(file.components), ...obstacles];
   const sockets = runsElsewhere ? [] : await Promise.all(file.components.map(dockerSocketWarnings));
   return {
@@ -91,6 +101,7 @@ export async function checkFile(path: string, options: CheckOptions): Promise<Fi
     problems: [],
     warnings,
     obstacles,
+    refusals,
     remarks: [...fileWarnings(file.components), ...sockets.flat(), ...passwordFileWarnings(file.fleet?.store?.passwordFile)],
   };
 }

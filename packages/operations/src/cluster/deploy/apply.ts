@@ -14,7 +14,7 @@ import { isComponentAt } from '../agent/site.js';
 import { checkBackupFiles } from '../checks/check-backup.js';
 import { notesOfKeptTls } from '../checks/check-certificate.js';
 import { requireUsablePages } from '../checks/check-pages.js';
-import { refuseMisreadings } from '../checks/misreadings.js';
+import { judgeDeclaration, keepDeployed, refusalOf } from '../checks/unsafe-declarations.js';
 import { warningsOfDatabases } from '../databases/database-warnings.js';
 import { withRecordedNames } from '../databases/instance-names.js';
 import { requireStayingPrimaries } from '../databases/leaving-instances.js';
@@ -22,7 +22,7 @@ import { type Deployment, deploymentIn, directoryRunning, namedDirectory, neares
 import { type ClusterChoice, clusterIn, findCluster } from '../deployment/find-cluster.js';
 import { hasCluster, withStore } from '../deployment/layout.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from '../fleet/fleet-host.js';
-import { readSettings, readSettingsFile } from '../start/settings.js';
+import { type ReadSettings, readSettings, readSettingsFile } from '../start/settings.js';
 import { layoutToAdd, prepareStoreAddition } from '../store/add-store.js';
 import { prepareStoreChange } from '../store/existing-etcd.js';
 import { type ChangeOptions, type ChangePlan, type ChangeResult, change, follow } from './change.js';
@@ -62,7 +62,7 @@ export function makeChange(wanted: Change, options: ChangeOptions & { readonly f
 /** Reads a file, and refuses it unless the running deployment can take it in place. @throws OperationError */
 export async function readDeployedFile(
   file: string,
-  data: string | undefined,
+  { data, fleet }: Pick<ChangeOptions, 'data' | 'fleet'>,
 ): Promise<{ read: NamedFile; deployment: Deployment; host: FleetHost | undefined }> {
   const settings = await readSettings(file, 'nothing was changed');
   const read = settings.file;
@@ -70,18 +70,31 @@ export async function readDeployedFile(
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
   const deployment = deploymentIn(namedDirectory(data) ?? directoryRunning(file, read.data));
-  refuseMisreadings(settings, deployment.dataDir, 'nothing was changed');
   const added = layoutToAdd(read, deployment);
   // Nodes that are still to be added have no settings to compare.
   const { cluster: _, ...withoutCluster } = read;
   refuseOtherCluster(read, added ?? deployment.layout);
   const host = requireSameFleet(added === undefined ? read : withoutCluster, deployment.layout, deployment.config);
   const named = host && (await withRecordedNames(read, { dataDir: deployment.dataDir, host: host.seat.host, asks: 'always' }));
+  await refuseUnsafe(settings, hostsFor(deployment, { fleet: host && fleet }), host);
   return { read: named ?? read, deployment, host };
 }
 
+/** @throws OperationError */
+async function refuseUnsafe(settings: ReadSettings, hosts: Hosts, host: FleetHost | undefined): Promise<void> {
+  const { path, file } = settings;
+  const { dataDir, isFleet } = hosts;
+  const proposal = { dataDir, host: host?.seat.host, wanted: isFleet ? file.components : componentsOn(host, file) };
+  let judged = judgeDeclaration(settings, proposal);
+  // Before the first revision of the fleet, a host knows only its own components.
+  if (isFleet && judged.refused.length > 0)
+    judged = judgeDeclaration(settings, { ...proposal, elsewhere: componentsIn((await hosts.ask({ kind: 'read' })).shares) });
+  if (judged.refused.length > 0) throw refusalOf(path, judged.refused, 'nothing was changed');
+  keepDeployed(path, dataDir, judged);
+}
+
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
-  const { read, deployment, host } = await readDeployedFile(file, options.data);
+  const { read, deployment, host } = await readDeployedFile(file, options);
   if (host === undefined && options.fleet) throw invalidError(say('command.no-fleet'), 'leave --fleet out');
   if (host === undefined && read.components.length === 0 && read.cluster === undefined && !hasCluster(deployment.layout))
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');

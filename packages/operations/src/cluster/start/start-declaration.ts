@@ -20,6 +20,14 @@ export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): 
   return { components, backup, ...(pages && { pages }), ...(plan.host && { source: { path, ...(isKept && { outlived }) } }) };
 }
 
+/** Returns what the host ran last, whatever its file says. */
+export function deployedDeclaration(dataDir: string): StartDeclaration | undefined {
+  const last = readAgentConfig(dataDir);
+  if (last === undefined) return undefined;
+  const { components = [], pages, backup, source, withdrawn } = last;
+  return { components, backup, withdrawn, ...(pages && { pages }), ...(source && { source }) };
+}
+
 /** As `startDeclaration`, with the names that the fleet has recorded for its instances, and without what was withdrawn. @throws OperationError */
 export async function namedStartDeclaration(file: string, read: ReknitFile, plan: UpPlan): Promise<StartDeclaration> {
   const { dataDir, host } = plan;
