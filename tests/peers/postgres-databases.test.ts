@@ -9,11 +9,12 @@ import { ACCOUNT, call, PASSWORDS, type SqlClient, useServers } from '../support
 const { Client } = createRequire(import.meta.url)('pg') as { Client: new (options: object) => SqlClient };
 
 const PASSWORD = `it's \\ "odd" ü`;
-const [db] = (await useServers()).instances;
+const [db, replica] = (await useServers()).instances;
 
 const declare = (databases: unknown) => db.reopen({ databases: v.parse(DATABASES, databases) });
 const write = (): Promise<void> => db.driver.verifyWrite(db.self, call);
-const problems = async (): Promise<string> => (await db.inspect()).problems.filter((each) => each.includes('declared')).join();
+const problems = async (): Promise<string> =>
+  (await db.inspect()).problems.filter((each) => each.includes('declared database')).join();
 const owners = (): Promise<readonly unknown[]> =>
   db.sql("select datname || ':' || datdba::regrole from pg_database where datname !~ '^(postgres|template)' order by 1");
 
@@ -63,6 +64,22 @@ test('a database that is dropped while the server runs is reported, and not repl
   expect(await owners()).not.toContain('archive:shop');
 });
 
+test('a dropped database stays missing under a new agent, after a restart, and after its entry has left and returned', async () => {
+  declare({ archive: { owner: 'shop' } });
+  await write();
+  await db.stop();
+  await db.start();
+  await db.promote();
+  await write();
+  await reload([]);
+  await reload({ archive: { owner: 'shop' }, news_of_2027: { owner: 'shop' } });
+  expect(await owners()).toContain('news_of_2027:shop');
+  expect(await owners()).not.toContain('archive:shop');
+  expect(await problems()).toMatch(/archive no longer exists.*reknit restore --component db.*createdb --owner shop archive/);
+  await db.sql('create database archive owner shop');
+  expect(await problems()).toBe('');
+});
+
 test('a failure to create one is reported and tried again, while writes pass', async () => {
   declare(['mail']);
   const options = { cwd: db.directory, env: db.env, ...(ACCOUNT.ids && { ids: ACCOUNT.ids }) };
@@ -73,6 +90,21 @@ test('a failure to create one is reported and tried again, while writes pass', a
   db.env.MAIL_PASSWORD = db.env.NEWS_PASSWORD = PASSWORD;
   expect(await problems()).toBe('');
   expect(await owners()).toEqual(expect.arrayContaining(['mail:mail', 'news:news']));
+});
+
+test('a promoted replica does not create a dropped database, even one that Reknit had only found', async () => {
+  await db.sql('create database found');
+  await reload({ found: { owner: 'postgres' } });
+  await db.sql('drop database found');
+  await db.waitFor([]);
+  replica.reopen({ databases: db.settings.databases });
+  await replica.resync(db, 'clone');
+  await replica.catchUp(db);
+  await db.stop();
+  await replica.promote();
+  await replica.driver.verifyWrite(replica.self, call);
+  expect(await replica.sql("select 1 from pg_database where datname = 'found'")).toEqual([]);
+  expect((await replica.inspect()).problems.join()).toContain('found no longer exists');
 });
 
 test.each([

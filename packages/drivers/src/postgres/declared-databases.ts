@@ -1,26 +1,32 @@
 // Creates the databases and the owners that `databases:` declares, if they are missing. Nothing that exists is changed or dropped.
 //
-// That is done when a primary begins to serve, and when the declaration changes. One that goes missing later is only reported,
-// because somebody may be replacing it by hand, and an empty one would hide the loss from its app.
+// That is done when a primary begins to serve, and when the declaration changes. One that has existed is never created again, because
+// an empty one would hide the loss from its app. Their names are a setting of Reknit's role, so replicas and backups have them too.
 import { type Millis, messageOf } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import type { Findings, Inspected } from './check.js';
 import { type DeclaredDatabase, declaredDatabases, ownerPassword } from './database-fields.js';
 import { LocalServer, NotUp } from './local-server.js';
-import { sqlText } from './names.js';
+import { REPLICATION_USER, sqlText } from './names.js';
 import type { Site } from './site.js';
 import { newVerifier } from './verifier.js';
 
 /** Before version 15, the creation of a database takes two checkpoints. */
 const CREATE_MS: Millis = 30_000;
 
+const KNOWN_SETTING = 'reknit.known_databases';
+
 const EXISTING = `select pg_is_in_recovery() as "isStandby", array(select datname::text from pg_database) as databases,
-  array(select rolname::text from pg_roles) as roles`;
+  array(select rolname::text from pg_roles) as roles,
+  array(select unnest(string_to_array(split_part(entry, '=', 2), ' ')) from pg_roles, unnest(rolconfig) entry
+    where rolname = '${REPLICATION_USER}' and starts_with(entry, '${KNOWN_SETTING}=')) as known`;
 
 interface Existing {
   readonly isStandby: boolean;
   readonly databases: readonly string[];
   readonly roles: readonly string[];
+  /** The databases that have ever existed while they were declared. */
+  readonly known: readonly string[];
 }
 
 export class DeclaredDatabases {
@@ -58,9 +64,8 @@ export class DeclaredDatabases {
     if (this.#isDue) return { problems: this.#failure === undefined ? [] : [this.#failure] };
     await this.#running;
     const [existing] = await server.query<Existing>(EXISTING, call);
-    const cure = `restore it, or let  reknit restart ${this.#site.instance.component}  create an empty one`;
     const missing = declared.filter(({ name }) => !existing!.databases.includes(name));
-    return { problems: missing.map(({ name }) => `the declared database ${name} no longer exists: ${cure}`) };
+    return { problems: missing.map((each) => describeMissing(this.#site.instance.component, each, existing!)) };
   }
 
   async #createMissing(call: Call): Promise<void> {
@@ -69,15 +74,32 @@ export class DeclaredDatabases {
     // A slow statement must not delay the other calls, which share a connection.
     const server = new LocalServer(this.#site.layout);
     try {
-      for (const database of declared) {
-        const [existing] = await server.query<Existing>(EXISTING, call);
-        if (existing!.isStandby) return;
-        if (!existing!.databases.includes(database.name)) await this.#createOne(server, database, existing!, call);
+      for (;;) {
+        const existing = (await server.query<Existing>(EXISTING, call))[0]!;
+        if (existing.isStandby) return;
+        const unknown = declared.filter(({ name }) => !existing.known.includes(name));
+        const found = unknown.map(({ name }) => name).filter((name) => existing.databases.includes(name));
+        if (found.length > 0) await this.#recordKnown(server, [...existing.known, ...found], call);
+        const next = unknown.find(({ name }) => !found.includes(name));
+        if (next === undefined) break;
+        await this.#createOne(server, next, existing, call);
       }
       this.#isDue = false;
       this.#failure = undefined;
     } finally {
       server.close();
+    }
+  }
+
+  /** The commit waits for no replica, because one that gets a later drop gets this first. */
+  async #recordKnown(server: LocalServer, names: readonly string[], call: Call): Promise<void> {
+    const statement = `alter role ${REPLICATION_USER} set ${KNOWN_SETTING} = ${sqlText(names.join(' '))}`;
+    try {
+      await server.query(`set local synchronous_commit = local; ${statement}`, call, CREATE_MS);
+    } catch (cause) {
+      if (cause instanceof NotUp) throw cause;
+      this.#failure = `Reknit cannot record which declared databases exist (${messageOf(cause)}): look at the server's log`;
+      throw new Error(this.#failure, { cause });
     }
   }
 
@@ -97,4 +119,10 @@ export class DeclaredDatabases {
       throw new Error(this.#failure, { cause });
     }
   }
+}
+
+/** `createdb` connects to `postgres` by itself, while `psql` would try the missing database. */
+function describeMissing(component: string, { name, owner }: DeclaredDatabase, { roles }: Existing): string {
+  const role = roles.includes(owner) ? '' : `  reknit exec ${component} createuser --pwprompt ${owner}  and`;
+  return `the declared database ${name} no longer exists: restore it from a dump or with  reknit restore --component ${component} , or create an empty one with${role}  reknit exec ${component} createdb --owner ${owner} ${name}`;
 }
