@@ -1,5 +1,6 @@
 // The declared passwords on real servers.
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { beforeAll, expect, test } from 'vitest';
@@ -12,7 +13,7 @@ import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { matchesVerifier, newVerifier } from '../../packages/drivers/src/postgres/verifier.js';
 import { ACCOUNT, call, eventually, type Instance, PASSWORDS, useServers } from '../support/postgres-servers.js';
 
-const [a, b] = (await useServers()).instances;
+const [a, b, c] = (await useServers()).instances;
 
 /** It asks libpq, which the replicas and most apps use. */
 function admits({ self }: Instance, user: string, password: string): boolean {
@@ -22,6 +23,8 @@ function admits({ self }: Instance, user: string, password: string): boolean {
 
 const declaredOn = ({ settings, env }: Instance) => declaredPasswords(accountsOf(settings), env);
 const problemsOf = async (instance: Instance): Promise<string> => (await instance.inspect()).problems.join();
+const passwordFileOf = ({ data }: Instance): string => readFileSync(`${data}.reknit/pgpass`, 'utf8');
+const sender = (): Promise<string> => exec(a, '-c', "select pid from pg_stat_replication where state = 'streaming'");
 
 /** Runs psql as `reknit exec` does. */
 async function exec({ self, settings, env, directory: cwd }: Instance, ...words: readonly string[]): Promise<string> {
@@ -33,7 +36,7 @@ async function exec({ self, settings, env, directory: cwd }: Instance, ...words:
 }
 
 beforeAll(async () => {
-  for (const each of [a, b]) {
+  for (const each of [a, b, c]) {
     each.env = { ...PASSWORDS, SHOP_PASSWORD: 'old shop', WIKI_PASSWORD: 'unused' };
     each.reopen({ databases: v.parse(DATABASES, ['shop', 'wiki']) });
   }
@@ -46,6 +49,7 @@ beforeAll(async () => {
   await a.driver.verifyWrite(a.self, call);
   await a.waitFor([]);
   await b.resync(a, 'clone');
+  await c.resync(a, 'clone');
 });
 
 test.each([
@@ -72,12 +76,14 @@ test('a replication password is refused if the agent and libpq would send differ
 test('changed passwords are reported on every instance, and the server keeps its own', async () => {
   await b.catchUp(a);
   expect(await problemsOf(a)).toBe('');
+  const before = passwordFileOf(b);
   const changed = { POSTGRES_PASSWORD: `new ' super`, REPLICATION_PASSWORD: 'new:replication', SHOP_PASSWORD: 'new shop' };
   for (const each of [a, b]) {
     Object.assign(each.env, changed);
     expect(await problemsOf(each)).toMatch(/^POSTGRES_PASSWORD is not .*REPLICATION_.*SHOP_PASSWORD .*reknit passwords db --set/);
   }
   expect([admits(a, 'shop', 'old shop'), admits(a, 'shop', 'new shop')]).toEqual([true, false]);
+  expect(passwordFileOf(b)).toBe(before);
 });
 
 test('exec gets in with a wrong password, and what it creates belongs to postgres', async () => {
@@ -107,6 +113,20 @@ test('a set replaces all passwords, gives none to a role without one, and leaves
   expect(users.map(({ state }) => state)).toEqual(['in-force', 'in-force', 'in-force', 'none']);
   expect(a.log.slice(from)).not.toMatch(/alter role|SCRAM-SHA-256\$/);
   expect(await exec(a, '-c', 'select session_user')).toBe('postgres');
+});
+
+test('a replica that streams during a set reconnects by itself with the new password', async () => {
+  expect(passwordFileOf(b)).toBe('*:*:*:reknit_replication:new\\:replication\n');
+  const before = await sender();
+  expect(await exec(a, '-c', `select pg_terminate_backend(${before})`)).toBe('t');
+  await eventually(sender).toSatisfy((pid) => /^\d+$/.test(pid) && pid !== before);
   await b.stop();
   await b.catchUp(a);
+});
+
+test('a replica that was down during a set has the new password before it connects', async () => {
+  c.env = a.env;
+  await c.catchUp(a);
+  expect(passwordFileOf(c)).toBe(passwordFileOf(b));
+  expect(a.log).not.toContain('authentication failed for user "reknit_replication"');
 });

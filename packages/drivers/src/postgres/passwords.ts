@@ -1,6 +1,6 @@
 // Compares the declared passwords with those of the server, and sets them on request. The agent never does that by itself, because
 // env files differ between hosts, and no rollback restores them.
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import {
   type Account,
@@ -13,6 +13,7 @@ import {
   type ServerPasswords,
 } from '../kinds/declared-passwords.js';
 import type { Findings, Inspected } from './check.js';
+import { passwordFile, writePasswords } from './configuration.js';
 import { declaredDatabases } from './database-fields.js';
 import type { PostgresSettings } from './fields.js';
 import { LocalServer, type Status } from './local-server.js';
@@ -40,6 +41,8 @@ export class Passwords implements ServerPasswords {
   /** The last comparison for each user, because one takes milliseconds and inspections come every few seconds. */
   readonly #known: Map<string, { readonly verifier: string; readonly password: string; readonly state: PasswordState }> =
     new Map();
+  /** The password of replication that it has last written into the password file. */
+  #inFile: string | undefined;
 
   constructor(site: Site) {
     this.#site = site;
@@ -107,7 +110,23 @@ export class Passwords implements ServerPasswords {
     const users: ComparedPassword[] = [];
     for (const { user, variable, password } of declared)
       users.push({ user, variable, state: await this.#stateOf(user, password, verifiers.get(user) ?? undefined) });
+    if (users.some(({ user, state }) => user === REPLICATION_USER && state === 'in-force')) this.#renewFile(declared);
     return users;
+  }
+
+  /**
+   * A replica reconnects with the password in its file, so that follows once the server has the declared one. An instance that
+   * does not stream gets it from `follow`. After a failure, as on a full disk, the next inspection tries again.
+   */
+  #renewFile(declared: readonly DeclaredPassword[]): void {
+    const { layout } = this.#site;
+    const password = declared.find(({ user }) => user === REPLICATION_USER)?.password;
+    attempt(() => {
+      // The env file may have changed again since the comparison.
+      if (password === this.#inFile || password !== this.#site.password(REPLICATION_USER)) return;
+      if (layout.read(passwordFile(layout)) !== undefined) writePasswords(this.#site);
+      this.#inFile = password;
+    });
   }
 
   async #stateOf(user: string, password: string, verifier: string | undefined): Promise<PasswordState> {
