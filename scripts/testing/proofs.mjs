@@ -51,7 +51,7 @@ const TABLE = {
   'packages/drivers/src/postgres':
     'tests/peers/postgres-databases tests/peers/postgres-driver tests/peers/postgres-passwords tests/peers/postgres-scan tests/peers/postgres-settings tests/peers/postgres-used',
   'packages/drivers/src/postgres/archive': 'tests/peers/postgres-archive',
-  'packages/drivers/src/postgres/backup': 'tests/peers/postgres-backup',
+  'packages/drivers/src/postgres/backup': 'tests/peers/postgres-backup tests/peers/postgres-copied-jobs',
   'packages/drivers/src/probes': 'drivers/declared-commands drivers/process-driver host/agent/health',
   'packages/drivers/src/process': 'drivers/memory-limits drivers/output-relays drivers/process-driver drivers/process-trees',
   'packages/drivers/src/proxy': 'host/agent/primary-route tests/e2e/program-proxy tests/slow/truth-clients',

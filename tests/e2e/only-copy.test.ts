@@ -149,7 +149,8 @@ describe.each(['postgres', 'redis'] as const)('the only copy of a %s', (driver) 
     const original = mainHistory(bench);
 
     expect((await project.up('copied')).code).not.toBe(0);
-    await must('restore', '--component', 'db', '--confirm', 'db');
+    expect((await project.command('restore', '--component', 'db', '--confirm', 'db')).errors).toContain('add  --accept-loss');
+    await must('restore', '--component', 'db', '--confirm', 'db', '--accept-loss');
     expect(project.notes()).toEqual(['first', 'second']);
     await must('backup', 'now', '--component', 'db');
     expect(mainHistory(bench)).toBe(original);

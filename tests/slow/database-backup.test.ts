@@ -56,7 +56,8 @@ test('the place of another database is neither written to nor pruned, and is res
     for (const job of ['now', 'new-place', 'verify'] as const) await expect(order('b', job)).rejects.toThrow('another database');
     await expect(restore('a', { confirm: 'db' })).rejects.toThrow(/--force +to lose ALL DATA/);
     expect(place.folder).toEqual(theirs);
-    const { newHistory } = await restore('a', { confirm: 'db', force: true });
+    await expect(restore('a', { confirm: 'db', force: true })).rejects.toThrow(/may lack the newest writes.*--accept-loss/);
+    const { newHistory } = await restore('a', { confirm: 'db', force: true, acceptLoss: true });
     await checker.awaitVerified();
     expect(databases.all.map(({ log }) => log[0])).toEqual([-1, -1, -1]);
     await world.wait(25_000);

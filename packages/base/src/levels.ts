@@ -97,6 +97,7 @@ export type Feature =
   | 'fleet-rollouts'
   | 'fork-repairs'
   | 'hash-checks'
+  | 'held-jobs'
   | 'history-checks'
   | 'keyspaces'
   | 'hold-promises'
@@ -167,6 +168,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'quarantine-returns': 10,
   /** An older agent would try to start a unit or a container as a program. */
   'owned-services': 10,
+  /** An older agent would run the subscriptions and scheduled jobs of a database that was restored from another. */
+  'held-jobs': 11,
 };
 
 /** The level that this version speaks. */

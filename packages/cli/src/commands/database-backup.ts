@@ -119,11 +119,12 @@ function describePlan(component: string, plan: DatabaseRestore & { readonly hasR
     `  3. ${last}${fateOfOldData(plan)}`,
     ...(plan.notes ?? []),
     `It loses ${loss}${isOtherDatabase ? ', because the backup is that of another database' : ''}.`,
+    ...(plan.losesUnstored ? ['The newest writes cannot be stored first, so no later restore can bring them back.'] : []),
   ];
 }
 
 /** It names the moment, because `10m` would mean another one by then. */
-function approvalOf(given: RestoreFlags, { to, isOtherDatabase }: DatabaseRestore): string {
+function approvalOf(given: RestoreFlags, { to, isOtherDatabase, losesUnstored }: DatabaseRestore): string {
   const { component, data, file, host, from, history, keyFile, oldKeyFile, s3Endpoint, s3Region, envFile, caFile } = given;
   // The agent of another host adds its own directory, which means nothing to the caller.
   const where = host === undefined ? { data, file } : { host };
@@ -142,6 +143,8 @@ function approvalOf(given: RestoreFlags, { to, isOtherDatabase }: DatabaseRestor
     'reknit restore',
     ...words,
     ...(isOtherDatabase ? ['--force'] : []),
+    ...(given.acceptLoss || losesUnstored ? ['--accept-loss'] : []),
+    ...(given.runJobs ? ['--run-jobs'] : []),
     ...(given.allowUnusable ? ['--allow-unusable'] : []),
   ].join(' ');
 }

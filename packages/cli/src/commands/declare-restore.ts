@@ -59,14 +59,18 @@ Exit codes: 0 restored; 1 the snapshot is damaged, or the disk failed; 2 the com
       new Option('--into <dir>', 'make a side copy in this new directory, and leave the database alone').conflicts([
         'confirm',
         'force',
+        'acceptLoss',
+        'runJobs',
       ]),
     )
     .option('--history <name>', 'the history to restore, from "reknit backup list" (default: its own, else the only one)')
     .option('--ca-file <file>', 'with --from, the private certificate authority of the S3 server')
     .option('--allow-unusable', 'continue even if one of the restored PostgreSQL databases refuses connections')
+    .option('--accept-loss', 'continue even if the newest writes cannot be stored first, and lose them for good')
+    .option('--run-jobs', "run PostgreSQL's subscriptions and scheduled jobs in the data of another database, which is gone")
     .option('--confirm <name>', 'approve the restore in place; without it only the plan is shown, and the exit code is 2')
     .takesDatabase('database-restore', {
-      own: ['into', 'confirm', 'history', 'caFile', 'allowUnusable'],
+      own: ['into', 'confirm', 'history', 'caFile', 'allowUnusable', 'acceptLoss', 'runJobs'],
       shared: ['to', 'force', 'host', 'from', 'keyFile', 'oldKeyFile', 's3Endpoint', 's3Region', 'envFile'],
     });
   restore.runs(async (snapshot, options) => {

@@ -143,6 +143,7 @@ export const BACKUP_OUTPUTS = {
     time: TIME,
     loss: text(),
     notes: v.optional(texts('What else a restore in place does.')),
+    losesUnstored: v.optional(flag('The newest writes cannot be stored, so the restore needs --accept-loss.')),
     isOtherDatabase: flag('The backup is not that of the database that ran.'),
     warnings: texts(),
     tookMs: integer(),

@@ -39,7 +39,7 @@ export const hasHomeFile = (data: string): boolean => fs.existsSync(join(data, H
 export const isHomeNoted = (data: string): boolean => readText(join(data, HOME_FILE)) === homeOf(data);
 
 /** They were backed up from another directory. Without `statx`, Node.js gives the last change as the birth, which proves nothing. */
-function isCopied(data: string): boolean {
+export function isCopied(data: string): boolean {
   if (!hasHomeFile(data) || isHomeNoted(data)) return false;
   const { ino, birthtimeNs, ctimeNs } = fs.statSync(data, { bigint: true });
   return birthtimeNs !== ctimeNs || !readText(join(data, HOME_FILE)).startsWith(`${ino} `);

@@ -5,7 +5,7 @@ import { readAccessState } from './access-state.js';
 import { editedOriginals } from './adoption.js';
 import type { Findings, Inspected } from './check.js';
 import { isOn, readSettings, type Values } from './config-file.js';
-import { cleanAlterSystem, configFile, inheritable, runningSettingsText, userSettings } from './configuration.js';
+import { cleanAlterSystem, configFile, inheritable, runningSettingsText, startOptions, userSettings } from './configuration.js';
 import { type PostgresSettings, whyRefused } from './fields.js';
 import { GENERATED, type Generated, isEditedByHand } from './generated-file.js';
 import { isLimit } from './limits.js';
@@ -58,7 +58,9 @@ export class ConfigurationKeeper {
     const errors = await fileErrors(inspected);
     const error = refusal ?? errors.find(({ needsRestart }) => !needsRestart)?.text;
     if (error !== undefined || edited.length > 0) this.#generatedFor = undefined;
-    const pending = errors.flatMap(({ needsRestart, setting = '' }) => (needsRestart && !isLimit(setting) ? [setting] : []));
+    // The command line overrides the files, also at the next start.
+    const isPending = (setting: string): boolean => !isLimit(setting) && !startOptions(layout).has(setting);
+    const pending = errors.flatMap(({ needsRestart, setting = '' }) => (needsRestart && isPending(setting) ? [setting] : []));
     for (const [text, at] of this.#notices) if (performance.now() - at > NOTICE_MS) this.#notices.delete(text);
     const problems = [
       ...(error === undefined ? [] : [`${error}, and may not start again: correct it in ${layout.data} or in reknit.yaml`]),

@@ -10,6 +10,7 @@ import { isOn, readSettings, settingsText, type Values } from './config-file.js'
 import { majorOf } from './data-directory.js';
 import { FIXED, type PostgresSettings, whyRefused } from './fields.js';
 import { writeGenerated } from './generated-file.js';
+import { holdSettings } from './held-jobs.js';
 import { type Layout, MB, START_SCRIPT, spaceAt } from './layout.js';
 import { atLeast, floorForStart, isLimit, limitsIn, lowerLimits } from './limits.js';
 import { connectionString, REPLICATION_USER, settingLine, slotOf, type User } from './names.js';
@@ -79,9 +80,11 @@ const alterSystemFile = (layout: Layout): string => layout.inData('postgresql.au
 export const settingsInFiles = (layout: Layout, base: Values = userSettings(layout)): Values =>
   new Map([...inheritable(base), ...inheritable(readSettings(layout, alterSystemFile(layout)))]);
 
-/** Returns what the user has set in postgresql.conf, by ALTER SYSTEM and in `settings:`. */
-export const chosenSettings = ({ layout, instance }: Site, base?: Values): Values =>
-  new Map([...settingsInFiles(layout, base), ...valuesOf(instance.settings)]);
+/** Returns what the user has set in postgresql.conf, by ALTER SYSTEM and in `settings:`, and what holds the jobs of a copy back. */
+export function chosenSettings(site: Site, base?: Values): Values {
+  const ofUser = new Map([...settingsInFiles(site.layout, base), ...valuesOf(site.instance.settings)]);
+  return new Map([...ofUser, ...holdSettings(site, ofUser)]);
+}
 
 export const configFile = (layout: Layout): string => layout.inOwn('postgresql.conf');
 export const passwordFile = (layout: Layout): string => layout.inOwn('pgpass');
@@ -149,7 +152,12 @@ export function writeBackupSettings(site: Site): void {
   const { layout, instance } = site;
   const declared = [...inheritable(valuesOf(instance.settings))].filter(([name]) => !name.startsWith('archive_'));
   const inForce = new Map([...Object.entries(defaults(layout)), ...chosenSettings(site)]);
-  const values = new Map([...declared, ...startedLimits(layout), ...[...inForce].filter(([name]) => FOR_SLOTS.includes(name))]);
+  const values = new Map([
+    ...declared,
+    ...startedLimits(layout),
+    ...[...inForce].filter(([name]) => FOR_SLOTS.includes(name)),
+    ...holdSettings(site, inForce),
+  ]);
   const main = layout.inData('postgresql.conf');
   const include = `${settingLine('include_if_exists', FOR_BACKUPS).trim()} # for a server that runs without Reknit\n`;
   attempt(() => {
@@ -158,6 +166,12 @@ export function writeBackupSettings(site: Site): void {
     const text = fs.lstatSync(main).isFile() ? layout.read(main) : undefined;
     if (text?.includes(FOR_BACKUPS) === false) layout.write(main, Buffer.concat([text, Buffer.from(`\n${include}`)]));
   });
+}
+
+/** Adds settings for a server that somebody starts on these data without Reknit. An instance that adopts the data drops them. */
+export function addStandaloneSettings(layout: Layout, data: string, values: Values): void {
+  const file = join(data, FOR_BACKUPS);
+  layout.write(file, layout.readText(file) + settingsText(values));
 }
 
 /** Removes from postgresql.auto.conf, which the server reads last, all that would override Reknit or `settings:`, and returns that. */
@@ -175,19 +189,21 @@ export function writePasswords(site: Site, other: User = REPLICATION_USER): void
   site.layout.write(passwordFile(site.layout), lines.join(''));
 }
 
-/** Returns the limits and the pinned settings on the command line of the present or last process. */
+/** Returns the limits, the pinned settings and those that hold jobs back on the command line of the present or last process. */
 export const startOptions = (layout: Layout): Values =>
   new Map(
-    [...layout.readText(layout.inOwn(START_SCRIPT)).matchAll(/ '?--(\w+)=(\w+)/g)].map(([, name, value]) => [name!, value!]),
+    [...layout.readText(layout.inOwn(START_SCRIPT)).matchAll(/ '?--([\w.]+)=(\w+)/g)].map(([, name, value]) => [name!, value!]),
   );
 
 /** It comes after `writeSettings`. */
 export function writeStartScript(site: Site, binaries: string): void {
   const { layout } = site;
-  const commit = chosenSettings(site).get('synchronous_commit') ?? 'on';
-  const options = [...new Map([...readSettings(layout, configFile(layout)), ['synchronous_commit', commit]])]
-    .filter(([name]) => PINNED.includes(name) || isLimit(name))
-    .map(([name, value]) => `--${name}=${value}`);
+  const chosen = chosenSettings(site);
+  const commit = chosen.get('synchronous_commit') ?? 'on';
+  const pinned = [...new Map([...readSettings(layout, configFile(layout)), ['synchronous_commit', commit]])].filter(
+    ([name]) => PINNED.includes(name) || isLimit(name),
+  );
+  const options = [...new Map([...holdSettings(site, chosen), ...pinned])].map(([name, value]) => `--${name}=${value}`);
   const words = [join(binaries, 'postgres'), '-D', layout.data, '-c', `config_file=${configFile(layout)}`, ...options];
   const opening = hasLongSocketPath(layout) ? ` ${OWN_DESCRIPTOR}<${shellWord(layout.own)}` : '';
   layout.write(layout.inOwn(START_SCRIPT), `${HEADER}unset ${UNSET}\nexec ${words.map(shellWord).join(' ')}${opening}\n`);

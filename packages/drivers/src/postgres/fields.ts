@@ -12,6 +12,8 @@ export interface PostgresSettings {
   readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined;
   readonly hba?: readonly string[] | undefined;
   readonly databases?: DatabasesField | undefined;
+  /** The name of a copy whose subscriptions and scheduled jobs may run, or false for none at all (held-jobs.ts). */
+  readonly runJobs?: string | false | undefined;
   readonly backup?: DatabaseBackupSettings | undefined;
 }
 
@@ -72,6 +74,8 @@ const settings = v.pipe(
 
 const HBA_LINE = 'a line of pg_hba.conf, such as  host all all 10.0.0.0/8 scram-sha-256';
 
+const NAME_OF_COPY = 'expected false, or the name that  reknit status  shows for a copy, such as copy-3fa9c1d2';
+
 export const FIELDS: ComponentKind<Omit<PostgresSettings, 'backup'>>['fields'] = {
   data: v.pipe(
     line('the data directory, such as /var/lib/db'),
@@ -81,6 +85,7 @@ export const FIELDS: ComponentKind<Omit<PostgresSettings, 'backup'>>['fields'] =
   bin: v.optional(line('the directory that holds postgres and initdb')),
   settings: v.optional(settings),
   databases: v.optional(DATABASES),
+  runJobs: v.optional(v.union([v.literal(false), v.pipe(v.string(), v.regex(/^copy-[0-9a-f]{8}$/, NAME_OF_COPY))], NAME_OF_COPY)),
   hba: v.optional(
     v.array(
       v.pipe(line(HBA_LINE), v.regex(/^(local|host[a-z]*)(\s+\S+){2}\s+\S.*(?<!\\)$/, `expected ${HBA_LINE}`)),

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
-import { HOME_FILE, hasHomeFile } from '../kinds/backup-histories.js';
+import { HOME_FILE, hasHomeFile, homeOf, isCopied } from '../kinds/backup-histories.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { areAgentsUpgraded } from './access-state.js';
 import { adoptConfiguration, findConfiguration } from './adoption.js';
@@ -19,6 +19,7 @@ import {
   renewIncarnation,
   runningPostmaster,
 } from './data-directory.js';
+import { holdJobs } from './held-jobs.js';
 import { MB } from './layout.js';
 import { REPLICATION_USER, SUPERUSER, sqlText, type User } from './names.js';
 import { replaceData } from './replace-data.js';
@@ -37,6 +38,7 @@ export async function initialize(site: Site, call: Call): Promise<void> {
   const { layout } = site;
   refuseMountPoint(layout);
   const dataset = readControl(layout.data)?.dataset;
+  if (dataset !== undefined && isCopied(layout.data)) holdJobs(layout, layout.data, homeOf(layout.data));
   // The only copy may run already, although it was copied without Reknit's directory beside it.
   if (dataset !== undefined && runningPostmaster(layout) !== undefined && incarnationOf(layout) !== undefined)
     noteManaged(layout, dataset);

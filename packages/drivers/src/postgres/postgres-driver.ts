@@ -30,6 +30,7 @@ import { ConfigurationKeeper } from './configuration-keeper.js';
 import { DeclaredDatabases } from './declared-databases.js';
 import { dropSupersededSlots, holdConsumersBack } from './failover-slots.js';
 import type { PostgresSettings } from './fields.js';
+import { checkHeldJobs } from './held-jobs.js';
 import { initialize } from './initialize.js';
 import { Inspector } from './inspector.js';
 import { removeTree } from './layout.js';
@@ -101,6 +102,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
       'the declared databases': (inspected) => databases.check(inspected),
       'the archive': (inspected) => archive.check(inspected, this.backup),
       'the slots': (inspected) => slots.check(inspected),
+      'the jobs of a copy': checkHeldJobs,
       'the tablespaces': checkTablespaces,
       'the unlogged tables': (inspected) => unlogged.check(inspected),
     });

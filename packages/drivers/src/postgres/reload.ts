@@ -35,8 +35,10 @@ function changedNames(before: PostgresSettings, after: PostgresSettings): readon
   return [...new Set([...old.keys(), ...next.keys()])].filter((name) => old.get(name) !== next.get(name));
 }
 
-const changesArchiveMode = (before: PostgresSettings, after: PostgresSettings): boolean =>
-  (before.backup === undefined) !== (after.backup === undefined);
+/** Whether `archive_mode` changes, or the hold of a copy's jobs. A copy that was enabled stays so without its name. */
+const changesStart = (before: PostgresSettings, after: PostgresSettings): boolean =>
+  (before.backup === undefined) !== (after.backup === undefined) ||
+  (before.runJobs !== after.runJobs && (before.runJobs === false || after.runJobs !== undefined));
 
 export function costOf(before: PostgresSettings, after: PostgresSettings): DatabaseUpdate {
   if (before.data !== after.data || before.bin !== after.bin) return 'restart';
@@ -44,12 +46,12 @@ export function costOf(before: PostgresSettings, after: PostgresSettings): Datab
   if (lowerLimits(next, old).length > 0 && lowerLimits(old, next).length === 0) return 'restart-primary-first';
   const needsRestart = (name: string): boolean =>
     isLimit(name) || PINNED.includes(name) || NEEDS_RESTART.some((pattern) => pattern.test(name));
-  return changesArchiveMode(before, after) || changedNames(before, after).some(needsRestart) ? 'restart' : 'reload';
+  return changesStart(before, after) || changedNames(before, after).some(needsRestart) ? 'restart' : 'reload';
 }
 
 export async function reload(running: Running, previous: PostgresSettings): Promise<'done' | 'needs-restart'> {
   const { site, server, call } = running;
-  if (changesArchiveMode(previous, site.instance.settings)) return 'needs-restart';
+  if (changesStart(previous, site.instance.settings)) return 'needs-restart';
   const changed = changedNames(previous, site.instance.settings);
   const atStart = `select from pg_settings where context = 'postmaster' and name = any (array[${changed.map(sqlText)}]::text[])`;
   if ((await server.query(atStart, call)).length > 0) return 'needs-restart';

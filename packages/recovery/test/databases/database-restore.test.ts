@@ -12,22 +12,42 @@ const RANGES = [
 
 function plan(
   to: number | undefined,
-  { level = 6, dataset = 'ours', ranges = RANGES, neverPromote = ['b'], stored = {}, fault = undefined, flushes = false } = {},
+  {
+    level = 6,
+    dataset = 'ours',
+    ranges = RANGES,
+    neverPromote = ['b'],
+    stored = {},
+    fault = undefined,
+    flushes = false,
+    data = 'present',
+    request = {},
+  } = {},
 ) {
   const { clock } = createWorld({ seed: 1 }).machine('a').boot();
   const role = {
     record: { dataset: 'ours' },
-    report: () => ({ subject: 'db-1', observation: { data: 'present', dataset, fault } }),
+    report: () => ({ name: 'a', subject: 'db-1', observation: { data, dataset, fault } }),
   };
-  const host = { level: async () => level, others: () => [], isParked: () => false, replication: () => ({ neverPromote }) };
-  const driver = { settings: { to: '/mnt/db' }, isContinuous: true, survey: async () => ({ origin: 'ours', ranges, ...stored }) };
+  const host = {
+    level: async () => level,
+    others: () => [],
+    isParked: () => false,
+    replication: () => ({ neverPromote, peers: [{ name: 'a' }] }),
+  };
+  const driver = {
+    settings: { to: '/mnt/db' },
+    isContinuous: true,
+    restore: () => Promise.reject(new Error('it has begun')),
+    survey: async () => ({ origin: 'ours', ranges, ...stored }),
+  };
   const context = {
     ports: { clock, component: 'db', name: 'a', role, ...host, driver: () => driver, database: () => ({}) },
     calls: new Calls(clock),
     call: { onProgress: () => undefined },
     flush: () => (flushes ? Promise.resolve() : Promise.reject(new Error('there is no primary'))),
   };
-  return restoreDatabase({ by: 'operator', to }, context as never);
+  return restoreDatabase({ by: 'operator', to, ...request }, context as never);
 }
 
 test.each([
@@ -45,8 +65,16 @@ test.each([
   await expect(plan(to, situation)).rejects.toThrow(cure);
 });
 
-test('a plan warns of writes that could not be stored only if it needs them', async () => {
-  expect(await plan(2000)).toMatchObject({ time: 2000, warnings: [] });
+test.each([2000, undefined])('a restore to %s begins only if the newest writes are stored, gone or given up', async (to) => {
+  const request = { isApproved: true };
+  await expect(plan(to, { request })).rejects.toThrow(/nothing was changed.*there is no primary.*--accept-loss/);
+  for (const situation of [{ flushes: true }, { data: 'absent' }, { request: { ...request, acceptLoss: true } }])
+    await expect(plan(to, { request, ...situation })).rejects.toThrow('it has begun');
+});
+
+test('a plan tells of writes that could not be stored', async () => {
+  expect(await plan(2000, { flushes: true })).toMatchObject({ time: 2000, warnings: [], losesUnstored: false });
+  expect(await plan(2000)).toMatchObject({ time: 2000, losesUnstored: true });
   expect(await plan(undefined)).toMatchObject({ time: 6000, warnings: [expect.stringContaining('there is no primary')] });
 });
 

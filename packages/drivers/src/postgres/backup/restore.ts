@@ -2,14 +2,23 @@
 import { join, relative } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
 import { attempt, shellWord } from '@reknit/base';
-import { type Restored, type RestoreOrder, type RestoreOutlook, withGeneration } from '@reknit/recovery';
+import { originOf, type Restored, type RestoreOrder, type RestoreOutlook, withGeneration } from '@reknit/recovery';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
 import { describeRoute } from '../../kinds/scratch-disk.js';
 import { isClosedTo, withAncestors } from '../../process/start-obstacle.js';
 import { writingLedger } from '../archive/ledger.js';
-import { readSettings } from '../config-file.js';
-import { SOCKET_DIRECTORY_BYTES_MAX, userSettings, valuesOf } from '../configuration.js';
+import { readSettings, type Values } from '../config-file.js';
+import { addStandaloneSettings, SOCKET_DIRECTORY_BYTES_MAX, userSettings, valuesOf } from '../configuration.js';
 import { refuseMountPoint, writeGeneration } from '../data-directory.js';
+import {
+  areJobsHeld,
+  describeHeld,
+  ENABLED_SUBSCRIPTIONS,
+  holdJobs,
+  keepHold,
+  releaseJobs,
+  WITHOUT_WORKERS,
+} from '../held-jobs.js';
 import { roleStatements } from '../initialize.js';
 import { OWN_SUFFIX, removeTree } from '../layout.js';
 import { CLONE_MARGIN } from '../resync.js';
@@ -19,6 +28,7 @@ import { backupFor, roomFor } from './chains.js';
 import { whyUnusable } from './checks.js';
 import { restoredDirectory, routeFor, routeOfStaged } from './directories.js';
 import { keepConfiguration, keepsConfiguration } from './keep-configuration.js';
+import { holdPgAgentJobs } from './pgagent.js';
 import type { PlaceJob } from './pgbackrest.js';
 import { type Plan, recover } from './recover.js';
 import { DATABASES, type Database, listDatabases, runScript } from './scratch-client.js';
@@ -35,15 +45,24 @@ export async function restore(job: ServerJob, repository: Examined, order: Resto
   const source = sourceOf(job, repository, to);
   const { damage } = source.backup;
   const warnings = damage === undefined ? [] : [`${damage}, and no clean backup leads to this moment`];
-  const check: Check = async (scratch) => void warnings.push(...(await checkDatabases(job, scratch, order)));
+  const check: Check = async (scratch) => {
+    const unusable = await checkDatabases(job, scratch, order);
+    warnings.push(...unusable.values());
+    if ('into' in target || target.jobs === 'hold') warnings.push(...(await holdPgAgentJobs(scratch, [...unusable.keys()])));
+  };
   if ('into' in target) return { ...(await restoreSideCopy(job, source, target.into, check)), warnings };
   const dataset = withGeneration(repository.origin, target.generation, target.history ?? job.place.history);
-  return { ...(await stage(job, source, dataset, check)), warnings };
+  return { ...(await stage(job, source, { dataset, jobs: target.jobs }, check)), warnings };
 }
+
+const FATE_OF_JOBS = {
+  hold: 'The data are a copy, so their subscriptions and scheduled jobs do not run. A restore with  --run-jobs  replaces a lost original.',
+  run: 'The subscriptions and scheduled jobs of the data run, so their original must be gone.',
+} as const;
 
 export async function previewRestore(
   { layout, instance }: Site,
-  { as, bytes, origin }: RestoreOutlook,
+  { as, bytes, origin, jobs }: RestoreOutlook,
 ): Promise<readonly string[]> {
   const need = as === 'replica' ? { bytes: bytes * (1 + CLONE_MARGIN.share), stagedBytes: 0 } : { bytes, stagedBytes: bytes };
   const route = await routeFor(layout, need);
@@ -52,21 +71,22 @@ export async function previewRestore(
     `postgresql.conf, pg_hba.conf, ALTER SYSTEM and the certificates in the data ${fate}.`,
     'Roles, their passwords and their privileges are data, so they go back to that moment.',
     'Unlogged tables come back empty, and replication slots do not come back.',
+    ...(jobs === undefined ? [] : [FATE_OF_JOBS[jobs]]),
     ...describeRoute(layout, route, bytes),
   ];
 }
 
-/** @returns warnings about the databases that do not stop the restore */
+/** @returns warnings about the databases that do not stop the restore, by their names */
 async function checkDatabases(
   { server, call }: ServerJob,
   scratch: Scratch,
   { to, allowUnusable }: RestoreOrder,
-): Promise<readonly string[]> {
+): Promise<ReadonlyMap<string, string>> {
   // An interrupted DROP DATABASE may have left one long ago.
   const isStillInvalid = async ({ oid }: Database): Promise<boolean> =>
     to === undefined ||
     (await server.query<Database>(DATABASES, call).catch(() => [])).some((now) => now.oid === oid && now.isInvalid);
-  const warnings: string[] = [];
+  const warnings = new Map<string, string>();
   call.onProgress('connecting to each database');
   for (const database of await listDatabases(scratch)) {
     const why = await whyUnusable(scratch, database);
@@ -76,7 +96,7 @@ async function checkDatabases(
       throw new Error(
         `${finding}, so nothing was changed: choose an earlier moment with  --to , or accept that with  --allow-unusable`,
       );
-    warnings.push(finding);
+    warnings.set(database.name, finding);
   }
   return warnings;
 }
@@ -84,14 +104,18 @@ async function checkDatabases(
 const countOrigins = async (scratch: Scratch): Promise<number> =>
   Number((await runScript(scratch, 'select count(*) from pg_replication_origin_status'))[0]);
 
-/** A server does not start with more replication origins than its limit, which would only show once the primary has stopped. */
-function requireOriginLimit({ layout, instance }: Site, data: string, origins: number): void {
-  const name = originLimitOf(data);
+function settingsForStart({ layout, instance }: Site, data: string): Values {
   const inFiles = [
     ...userSettings(layout, join(data, 'postgresql.conf')),
     ...readSettings(layout, join(data, 'postgresql.auto.conf')),
   ];
-  const limit = new Map([...inFiles, ...valuesOf(instance.settings)]).get(name) ?? (name === 'max_replication_slots' ? 20 : 10);
+  return new Map([...inFiles, ...valuesOf(instance.settings)]);
+}
+
+/** A server does not start with more replication origins than its limit, which would only show once the primary has stopped. */
+function requireOriginLimit(site: Site, data: string, origins: number): void {
+  const name = originLimitOf(data);
+  const limit = settingsForStart(site, data).get(name) ?? (name === 'max_replication_slots' ? 20 : 10);
   if (origins > Number(limit))
     throw new BackupError(
       'bad-setting',
@@ -124,9 +148,21 @@ function sourceOf({ place }: PlaceJob, repository: Examined, to: number | undefi
   );
 }
 
-async function stage(job: PlaceJob, source: Source, dataset: string, check: Check): Promise<Restored> {
+interface Staging extends Pick<RestoreOutlook, 'jobs'> {
+  readonly dataset: string;
+}
+
+/** A backup has the mark of its own day, so the database's present data know better. */
+function markJobs({ layout }: Site, data: string, { dataset, jobs }: Staging): void {
+  if (jobs === 'hold') holdJobs(layout, data, dataset);
+  else if (jobs === 'run') releaseJobs(layout, data);
+  else if (keepsConfiguration(layout, originOf(dataset))) keepHold(layout, data);
+}
+
+async function stage(job: PlaceJob, source: Source, staging: Staging, check: Check): Promise<Restored> {
   const { site, call } = job;
   const { layout } = site;
+  const { dataset } = staging;
   refuseMountPoint(layout);
   for (const route of ['beside the data', 'through scratch'] as const) await removeTree(restoredDirectory(layout, route));
   const bytes = roomFor(source.chain, source.backup, source.repository.segmentBytes);
@@ -134,23 +170,28 @@ async function stage(job: PlaceJob, source: Source, dataset: string, check: Chec
   layout.makeDirectory(data);
   try {
     let origins = 0;
+    let subscriptions: readonly string[] = [];
     await recover(job, { ...source, data, purpose: 'a restore in place' }, async (scratch) => {
       await check(scratch);
+      subscriptions = await runScript(scratch, ENABLED_SUBSCRIPTIONS);
       origins = await countOrigins(scratch);
       // The replicas log in with the password of today.
       await runScript(scratch, (await roleStatements(site, data, call)).join(';\n'));
     });
     await keepConfiguration(site, data);
     requireOriginLimit(site, data, origins);
+    markJobs(site, data, staging);
     // Replay may have made the data larger than their backup.
     if (data !== restoredDirectory(layout, 'beside the data')) await routeOfStaged(layout);
     // This comes last, and marks the data as complete.
     writeGeneration(site.layout, data, dataset);
+    const libraries = settingsForStart(site, data).get('shared_preload_libraries') ?? '';
+    const heldJobs = areJobsHeld(site, data) ? describeHeld(site, data, { subscriptions, libraries }) : [];
+    return { time: source.time, dataset, heldJobs };
   } catch (error) {
     await removeTree(data);
     throw error;
   }
-  return { time: source.time, dataset };
 }
 
 async function restoreSideCopy(job: PlaceJob, source: Source, data: string, check: Check): Promise<Restored> {
@@ -164,6 +205,7 @@ async function restoreSideCopy(job: PlaceJob, source: Source, data: string, chec
       origins = await countOrigins(scratch);
       await runScript(scratch, writingLedger(null));
     });
+    addStandaloneSettings(job.site.layout, data, WITHOUT_WORKERS);
   } catch (error) {
     for (const path of existed ? fs.readdirSync(data).map((name) => join(data, name)) : [data]) await removeTree(path);
     throw error;

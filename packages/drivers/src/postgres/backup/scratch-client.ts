@@ -86,11 +86,11 @@ export const listDatabases = async (scratch: Scratch): Promise<readonly Database
   (await runScript(scratch, `select to_json(found) from (${DATABASES}) found`)).map((line) => JSON.parse(line));
 
 /** The name goes through the environment, where no character has a meaning. @throws ToolFailure */
-export async function runScriptIn(scratch: Scratch, { oid }: Database, script: string): Promise<void> {
+export async function runScriptIn(scratch: Scratch, { oid }: Database, script: string): Promise<readonly string[]> {
   const connect = [
     `select datname from pg_database where oid = ${oid} \\gset`,
     '\\setenv PGDATABASE :datname',
     '\\connect -reuse-previous=off',
   ];
-  await runScript(scratch, [...connect, script].join('\n'));
+  return await runScript(scratch, [...connect, script].join('\n'));
 }

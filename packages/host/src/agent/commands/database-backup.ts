@@ -41,6 +41,8 @@ const RESTORE = command({
     history: v.optional(text()),
     isApproved: v.optional(flag()),
     allowUnusable: v.optional(flag()),
+    acceptLoss: v.optional(flag()),
+    runJobs: v.optional(flag()),
     force: v.optional(flag()),
   }),
   result: OPERATION,

@@ -37,6 +37,10 @@ interface DatabaseRestoreOptions extends Watching {
   readonly force?: boolean | undefined;
   /** A restored database that takes no connection only causes a warning. */
   readonly allowUnusable?: boolean | undefined;
+  /** The restore goes on although the newest writes cannot be stored. */
+  readonly acceptLoss?: boolean | undefined;
+  /** The data replace a lost original, so their subscriptions and scheduled jobs run. */
+  readonly runJobs?: boolean | undefined;
 }
 
 /** Returns a host that reports an instance of the database, unless this one has one. @throws OperationError */
@@ -67,14 +71,14 @@ export function restoreDatabase(
   options: DatabaseRestoreOptions,
   cluster?: ClusterChoice,
 ): Promise<DatabaseRestore> {
-  const { by, to, into, confirm, force, history, allowUnusable } = options;
+  const { by, to, into, confirm, force, history, allowUnusable, acceptLoss, runJobs } = options;
   requireDatabase(component, cluster);
   if ((confirm ?? component) !== component) throw invalidError(`--confirm names "${confirm}"`, `the database is ${component}`);
   if (into === '') throw invalidError('--into is empty', 'name a new directory');
   if (history !== undefined && !isHistoryName(history))
     throw invalidError(`"${history}" is not the name of a history`, `take one from  reknit backup list --component ${component}`);
   const from = sourceOf(options);
-  const request = { component, by, to, from, history, force, allowUnusable, into: into && resolve(into) };
+  const request = { component, by, to, from, history, force, allowUnusable, acceptLoss, runJobs, into: into && resolve(into) };
   const kind = (from ?? history) === undefined ? 'restore-database' : 'restore-database-from';
   return operate({ ...options, cluster, component, cure: from && FLAGS_OF_SOURCE }, (agent) =>
     agent.call(kind, { ...request, isApproved: confirm !== undefined }),

@@ -76,13 +76,18 @@ export interface Survey {
   readonly needsBackup?: boolean | undefined;
 }
 
+/** What the subscriptions and scheduled jobs do in data that come from another database. It is absent for the database's own. */
+type JobsOfCopy = 'hold' | 'run';
+
 export interface RestoreOrder {
   /** Without it, all that is stored is restored. Its fraction holds the microseconds. */
   readonly to?: number | undefined;
   /** A part of the data that clients cannot open only causes a warning. */
   readonly allowUnusable?: boolean | undefined;
   /** The absolute path of a side copy, which must be empty or absent, or else the generation and history of data for `installRestored`. */
-  readonly target: { readonly into: string } | { readonly generation: number; readonly history?: string };
+  readonly target:
+    | { readonly into: string }
+    | { readonly generation: number; readonly history?: string; readonly jobs?: JobsOfCopy | undefined };
 }
 
 export interface Restored {
@@ -95,6 +100,8 @@ export interface Restored {
   /** It is given if the survey could not tell it. */
   readonly roomBytes?: number | undefined;
   readonly warnings?: readonly string[] | undefined;
+  /** Sentences about the subscriptions and scheduled jobs that the driver will keep from running. */
+  readonly heldJobs?: readonly string[] | undefined;
 }
 
 /** What a restore in place would mean for one instance. */
@@ -103,6 +110,7 @@ export interface RestoreOutlook {
   readonly bytes: number;
   /** The database that is restored. */
   readonly origin?: string | undefined;
+  readonly jobs?: JobsOfCopy | undefined;
 }
 
 export interface BackupDriver {

@@ -1,7 +1,7 @@
 // Finds out, before anything is changed, what a restore in place means for each instance.
 import { type Millis, speaks } from '@reknit/base';
 import { originOf } from '../replication/generation.js';
-import type { Survey } from './driver.js';
+import type { RestoreOutlook, Survey } from './driver.js';
 import type { JobExchange } from './job-exchange.js';
 import { type BackupPorts, backupError, type Calls, failureOf, heardOthers } from './ports.js';
 import type { BackupJob } from './report.js';
@@ -16,12 +16,16 @@ export interface Instances {
 }
 
 /** @returns the notes of the plan @throws if an instance has no room */
-export async function previewRestore(instances: Instances, survey: Survey, time: number): Promise<readonly string[]> {
+export async function previewRestore(
+  instances: Instances,
+  survey: Survey,
+  { time, jobs }: { readonly time: number } & Pick<RestoreOutlook, 'jobs'>,
+): Promise<readonly string[]> {
   const database = instances.ports.database();
   if (database.previewRestore === undefined) return [];
   const backup = survey.backups.findLast((each) => each.time <= time);
   const bytes = backup?.roomBytes ?? backup?.bytes ?? 0;
-  const notes = await database.previewRestore({ as: 'primary', bytes, origin: survey.origin });
+  const notes = await database.previewRestore({ as: 'primary', bytes, origin: survey.origin, jobs });
   await requireRoomOnReplicas(instances, bytes);
   return [...notes, ...differencesFromPrimary(instances.ports, survey)];
 }

@@ -7,7 +7,7 @@ import { generationOf, historyOf, MAIN_HISTORY, newHistory } from '../replicatio
 import { isSuperseded, RESTORED_RECORD_FORMAT, type Undo } from '../replication/record.js';
 import { isForeign } from '../replication/replica.js';
 import { mayBePrimary } from '../replication/step.js';
-import type { BackupSource } from './driver.js';
+import type { BackupSource, RestoreOutlook } from './driver.js';
 import { type ChosenHistory, datasetOf, Histories } from './histories.js';
 import { type BackupPorts, backupError, failureOf, heardOthers } from './ports.js';
 import { type Instances, previewRestore, requireRoomOnReplicas } from './preview.js';
@@ -32,6 +32,10 @@ export interface RestoreRequest {
   /** The backup may be that of another database than the one that runs. */
   readonly force?: boolean | undefined;
   readonly allowUnusable?: boolean | undefined;
+  /** The restore goes on although the newest writes cannot be stored, so that nothing can bring them back. */
+  readonly acceptLoss?: boolean | undefined;
+  /** The data replace a lost original, so their subscriptions and scheduled jobs run although they come from another history. */
+  readonly runJobs?: boolean | undefined;
   /** Gets what the next agent needs to report the outcome of a restore in place. That agent passes it as `staged`, and only waits. */
   readonly onStaged?: (staged: Staged) => void;
   readonly staged?: Staged;
@@ -62,6 +66,8 @@ export interface DatabaseRestore {
   readonly undoHistory?: string | undefined;
   readonly isOtherDatabase: boolean;
   readonly loss: string;
+  /** The newest writes cannot be stored, so a restore in place needs `acceptLoss`. */
+  readonly losesUnstored?: boolean | undefined;
   /** What else a restore in place does. */
   readonly notes?: readonly string[] | undefined;
   readonly warnings: readonly string[];
@@ -91,6 +97,7 @@ export async function restoreDatabase(request: RestoreRequest, context: Context)
   if (into === undefined && request.isApproved !== true) return plan;
   if (into === undefined && plan.isOtherDatabase && request.force !== true)
     throw backupError('other-cluster', `${whyNotOwn(request, source)} add  --force  to lose ${plan.loss}`);
+  if (plan.losesUnstored === true && request.acceptLoss !== true) throw unstoredError(plan.warnings);
   call.onProgress(`restoring ${isoTime(plan.time)} from ${plan.place}`);
   if (into === undefined) return { ...(await restoreInPlace(request, { plan, source }, context)), tookMs: tookMs() };
   const {
@@ -123,31 +130,66 @@ function whyNotOwn({ from, history }: RestoreRequest, { place, name, owner }: Ch
 const staysInHistory = ({ owner }: ChosenHistory, { role }: BackupPorts): boolean =>
   owner === 'self' && role.report().observation?.isCopied !== true;
 
+function jobsOf({ runJobs }: RestoreRequest, source: ChosenHistory, ports: BackupPorts): RestoreOutlook['jobs'] {
+  if (runJobs === true) return 'run';
+  return staysInHistory(source, ports) ? undefined : 'hold';
+}
+
+/** Whether the backup is to keep the replaced data. Otherwise `force` has given them up. */
+const canUndo = ({ owner }: ChosenHistory, { isBackedUp }: Context): boolean =>
+  owner === 'self' || (owner === 'other' && isBackedUp);
+
+/** An instance that is not heard may have them too. */
+function mayHaveNewestWrites(ports: BackupPorts): boolean {
+  const reports = [ports.role.report(), ...heardOthers(ports)];
+  return ports.replication().peers.some((peer) => {
+    const { data, dataset = datasetOf(ports) } = reports.find(({ name }) => name === peer.name)?.observation ?? {};
+    return data !== 'absent' && data !== 'empty' && dataset === datasetOf(ports);
+  });
+}
+
+const unstoredError = (causes: readonly string[]): Error =>
+  new Error(
+    `nothing was changed, because ${causes.join(', ')}. Mend that and try again, or add  --accept-loss  to lose them for good`,
+  );
+
+async function requireHoldable(ports: BackupPorts): Promise<void> {
+  if (ports.replication().peers.length > 1 && !speaks(await ports.level(), 'held-jobs'))
+    throw new Error(
+      'nothing was changed, because an older agent would run the subscriptions and scheduled jobs of this copy: run  reknit upgrade finish , or add  --run-jobs  if their original is gone',
+    );
+}
+
 /** Once the restore is recorded nothing depends on this agent: the record has the way back, and any primary backs the new data up. */
 async function restoreInPlace(
-  { by, allowUnusable, onStaged }: RestoreRequest,
+  request: RestoreRequest,
   { plan, source }: { readonly plan: DatabaseRestore; readonly source: ChosenHistory },
   context: Context,
 ): Promise<DatabaseRestore> {
   const { ports, call } = context;
+  const { by, allowUnusable, acceptLoss, onStaged } = request;
   const begunAt = ports.clock.wall();
   const begun = staysInHistory(source, ports) ? undefined : newHistory(ports.clock.wall(), ports.newId());
-  const target = { generation: nextGeneration(ports), history: begun ?? source.name };
+  const target = { generation: nextGeneration(ports), history: begun ?? source.name, jobs: jobsOf(request, source, ports) };
   const {
     time,
     dataset,
     roomBytes,
+    heldJobs = [],
     warnings: ofData = [],
   } = await source.reader.restore({ to: plan.to, allowUnusable, target }, call);
   if (roomBytes !== undefined) await requireRoomOnReplicas(context, roomBytes);
-  const canUndo = source.owner === 'self' || (source.owner === 'other' && context.isBackedUp);
-  const { warnings, undo } = canUndo ? await prepareUndo(source, context) : { ...plan, undo: undefined };
+  if (heldJobs.length > 0) await requireHoldable(ports);
+  const { warnings, undo } = canUndo(source, context) ? await prepareUndo(source, context) : { ...plan, undo: undefined };
+  const losesUnstored = canUndo(source, context) && undo === undefined && mayHaveNewestWrites(ports);
+  if (losesUnstored && acceptLoss !== true) throw unstoredError(warnings);
   await requireReplaceable(ports, source.owner);
   const result: DatabaseRestore = {
     ...plan,
     outcome: 'restored',
     time,
-    warnings: [...ofData, ...warnings],
+    losesUnstored,
+    warnings: [...ofData, ...heldJobs, ...warnings],
     newHistory: plan.hasBackup ? begun : undefined,
     undoTo: undo?.to,
     undoHistory: undo?.history,
@@ -178,18 +220,21 @@ async function prepareUndo(
 }
 
 async function planRestore(
-  { to, into }: RestoreRequest,
+  request: RestoreRequest,
   { histories, source }: { readonly histories: Histories; readonly source: ChosenHistory },
   context: Context,
 ): Promise<DatabaseRestore> {
   const { ports } = context;
+  const { to, into } = request;
   const { place, name, owner, reader, survey } = source;
   const running = datasetOf(ports);
   const isOtherDatabase = running !== undefined && owner !== 'self';
   // Just after a restore, the newest snapshot may still be one of the data that it has replaced.
   const lags = reader.isContinuous || (survey.generation ?? Number.POSITIVE_INFINITY) < generationOf(running ?? '');
   const isRecent = lags && owner === 'self' && (to === undefined || to >= (survey.ranges.at(-1)?.to ?? 0));
-  const unstored = isRecent ? await storeNewestWrites(context) : [];
+  const isAtStake = into === undefined && canUndo(source, context) && mayHaveNewestWrites(ports);
+  // Storing a log is cheap, and spares hours of a restore that would be refused at its end.
+  const unstored = isRecent || (isAtStake && reader.isContinuous) ? await storeNewestWrites(context) : [];
   const latest = isRecent ? await histories.read(name) : source;
   const time = Math.floor(momentOf(latest, to, { component: ports.component, unstored }));
   const ownLoss =
@@ -203,7 +248,11 @@ async function planRestore(
     to: reader.isContinuous ? to : time,
     isOtherDatabase,
     loss: isOtherDatabase ? `ALL DATA that ${ports.component} has now` : ownLoss,
-    notes: into === undefined ? await previewRestore(context, latest.survey, time) : undefined,
+    losesUnstored: isAtStake && unstored.length > 0,
+    notes:
+      into === undefined
+        ? await previewRestore(context, latest.survey, { time, jobs: jobsOf(request, source, ports) })
+        : undefined,
     warnings: owner === 'shared' ? [sharedWarning(place)] : unstored,
     tookMs: 0,
   };
