@@ -12,6 +12,7 @@ const LIST = [
   { version: '0.4.0', commit: '9fe69d7b', level: 7 },
   { version: '0.5.0', commit: '03f88ce7', level: 8 },
   { version: '0.6.0', commit: '2a58d99d', level: 9 },
+  { version: '0.7.0', commit: 'a7c649e6', level: 10 },
 ] as const;
 
 type Version = (typeof LIST)[number]['version'];
