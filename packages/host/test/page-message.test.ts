@@ -32,7 +32,7 @@ const WITH_FACTS = {
 } as const;
 
 test('a long text pushes out none of the base facts', () => {
-  const [message, title] = [messageFor(WITH_FACTS, 1900, String), textWithFacts(WITH_FACTS, 1024)];
+  const [message, title] = [messageFor(WITH_FACTS, 1900, String), textWithFacts(WITH_FACTS, 1024, String)];
   expect(Buffer.byteLength(message)).toBeLessThanOrEqual(1900);
   expect(Buffer.byteLength(title)).toBeLessThanOrEqual(1024);
   expect(message).toMatch(
@@ -44,12 +44,12 @@ test('a long text pushes out none of the base facts', () => {
 test('a channel without quotes hears that there is an error, but not its text', () => {
   const page = withoutQuotes(WITH_FACTS);
   expect(JSON.stringify(page)).not.toMatch(/KeyError|Maintenance/);
-  expect(textWithFacts(page)).toContain('a new error, whose text is left out');
+  expect(textWithFacts(page, 4000, String)).toContain('a new error, whose text is left out');
 });
 
 test('the one text of a page names the way back from a change that is blamed', () => {
   const nextStep = 'to undo revision 5, run  reknit rollback';
   const page = { text: 'front is down', rootCause: { nextStep, evidence: [], change: { kind: 'deploy', component: 'api' } } };
-  expect(textWithFacts(page)).toBe(`front is down. To fix: ${nextStep}`);
-  expect(textWithFacts(page, 100)).toBe('front is down');
+  expect(textWithFacts(page, 4000, String)).toBe(`front is down. To fix: ${nextStep}`);
+  expect(textWithFacts(page, 100, String)).toBe('front is down');
 });

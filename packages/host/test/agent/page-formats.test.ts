@@ -138,3 +138,11 @@ test('a secret is checked beforehand, and known to the redaction of bundles', as
   expect(await findPageProblems(specs, {})).toEqual([expect.stringContaining('KEY is not set')]);
   expect(await pageSecrets(specs, { KEY: 'hidden' })).toContain('hidden');
 });
+
+test("the text of a plain webhook mentions nobody and has no hidden link, and the page's other fields stay exact", async () => {
+  const { webhook, got } = await service('');
+  const lastWords = '<!channel> @here <https://example.org|sign in> [sign in](https://example.org)';
+  await channelOf({ webhook }).send({ ...page, text: `postgresql@15-main is down: ${lastWords}`, lastWords });
+  expect(got).toMatchObject([{ body: { lastWords, text: expect.stringContaining('postgresql@15-main is down') } }]);
+  expect(got).toMatchObject([{ body: { text: expect.not.stringMatching(/<!|@here|<http|\]\(/) } }]);
+});

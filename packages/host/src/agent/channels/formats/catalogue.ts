@@ -2,7 +2,7 @@ import type { PageFormatName } from '@reknit/config';
 import { alertmanager, pagerduty } from './alerts.js';
 import { discord, slack, teams } from './chats.js';
 import type { PageFormat } from './format.js';
-import { textWithFacts } from './message.js';
+import { textWithFacts, withoutMarkup } from './message.js';
 import { dingtalk, feishu, refusalByAnyRobot, wecom } from './robots.js';
 
 export const FORMATS: Readonly<Record<PageFormatName, PageFormat>> = {
@@ -16,8 +16,8 @@ export const FORMATS: Readonly<Record<PageFormatName, PageFormat>> = {
   feishu,
 };
 
-/** Reknit's own JSON, which commands get too. */
+/** Reknit's own JSON, which commands get too. Many chats accept it and show its `text`; the other fields stay exact. */
 export const DEFAULT_FORMAT: PageFormat = {
-  request: (page) => ({ body: { format: 1, ...page, text: textWithFacts(page) } }),
+  request: (page) => ({ body: { format: 1, ...page, text: textWithFacts(page, Number.POSITIVE_INFINITY, withoutMarkup) } }),
   refusal: refusalByAnyRobot,
 };

@@ -17,8 +17,9 @@ function truncate(text: string, bytesMax: number): string {
   return `${text.slice(0, read)}${ELLIPSIS}`;
 }
 
-/** Breaks up `@all`, `<@id>`, `<at …>`, `<a href>` and `[text](url)`, for services that have no way to escape them. */
-export const withoutMarkup = (text: string): string => text.replace(/[@<](?=\S)|\](?=\()/g, `$&${ZERO_WIDTH_SPACE}`);
+/** Breaks up `@all`, `<@id>`, `<at …>`, `<a href>` and `[text](url)`, for services that have no way to escape them. In `postgresql@15-main` nobody is mentioned. */
+export const withoutMarkup = (text: string): string =>
+  text.replace(/(?:(?<![A-Za-z\d])@|<)(?=\S)|\](?=\()/g, `$&${ZERO_WIDTH_SPACE}`);
 
 /** Each part is one line, so that a log cannot add a line with a command to type. */
 const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ');
@@ -31,11 +32,7 @@ function shareRoom(texts: readonly string[], bytes: number): readonly string[] {
 }
 
 /** Many receivers show nothing but one text, so that ends with the base facts. */
-export function textWithFacts(
-  page: Page,
-  bytesMax: number = Number.POSITIVE_INFINITY,
-  quote: (text: string) => string = String,
-): string {
+export function textWithFacts(page: Page, bytesMax: number, quote: (text: string) => string): string {
   const rows = accountRows({ ...page, rootCause: page.rootCause && { ...page.rootCause, evidence: [] } }, page.at);
   const changes = rows.filter(({ source }) => source === 'change');
   const shown = [...rows.filter((row) => !changes.includes(row)).slice(0, FACTS_IN_TEXT_MAX), ...changes];
