@@ -1,20 +1,21 @@
 // Removes secrets from a text: values that are known to be secret, wherever they occur, and anything that looks like a secret. It
 // is applied where texts are collected or packed, so that no reader can forget it.
 import { attempt } from './errors.js';
-import { formsOf, type KnownSecret, urlEncodingsOf } from './known-secrets.js';
+import { asWord, FREE_LENGTH_MIN, formsOf, isPathOrAddress, type KnownSecret, urlEncodingsOf } from './known-secrets.js';
 import { namedSecrets, type Span, webTokens } from './secret-spans.js';
 import { statementSecrets } from './statement-secrets.js';
 
-/** Shorter values are words like "1" or "prod", whose removal would make every text unreadable. */
-const KNOWN_LENGTH_MIN = 6;
-/** Users and databases are often named so. Removing it would garble every command, and the gaps would give it away. */
-const OWN_NAME = 'reknit';
 export const LEFT_OUT = '(left out)';
 
 /** Each pattern keeps its first group and replaces the rest with a marker. No text makes them scan the same part twice. */
 const MARKED: readonly RegExp[] = [
   /(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\s\S]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g,
-  /(\b\w+:\/\/[^\s:/@]*:)[^\s/@]+(?=@)/g,
+  /(\b\w+:\/\/[^\s:/@]*:)[^\s/@]+(?:@[^\s/@"',;]{1,100}){0,4}(?=@)/g,
+  // Go's drivers write a connection without a scheme, and Oracle's put a slash before the password.
+  /((?<![\w.-])[\w.-]{1,64}:)(?!\/\/)[^\s"']{1,200}?(?=@(?:tcp[46]?|unix)\()/g,
+  /(\bjdbc:oracle:\w{1,8}:\w{1,128}\/)[^\s@]{1,200}(?=@)/g,
+  // Signed URLs, and APIs that take their key in the query.
+  /([?&](?:key|sig|(?:x-\w{1,8}-)?signature)=)[\w%.~+/=-]{16,}/gi,
   /(\b(?:authorization|proxy-authorization|cookie|set-cookie)["']?\s*[:=]\s*["']?)[^\r\n"']+/gi,
   /((?<![\w-])(?:-u|--user)["', =]{1,4}[a-z][\w.@-]{0,64}:)(?:\(left out\)|(?!\/\/)[^\s"'\\]+)/g,
   /(\bbearer\s+)[\w.~+/-]+=*/gi,
@@ -24,6 +25,12 @@ const MARKED: readonly RegExp[] = [
 const SHAPED: readonly RegExp[] = [
   /(\b\w+:\/\/)[^\s:/@]{20,}(?=@)/g,
   /()\b(?:gh[opsru]_\w{20,}|github_pat_\w{20,}|xox[a-z]-[\w-]{10,}|sk-[\w-]{20,}|A[KS]IA[A-Z0-9]{16})/g,
+  /()\b(?:[sr]k_(?:live|test)_\w{8,}|(?:whsec|npm|hf|shpat|do[opr]_v1)_[A-Za-z\d]{24,}|(?:glpat-|xapp-|pypi-AgE|AIza|hvs\.)[\w-]{20,})/g,
+  /()\bSG\.[\w-]{16,32}\.[\w-]{16,}/g,
+  // The webhooks of Slack, Telegram, Discord, Teams and Feishu. A request is often logged without its host.
+  /(\bhooks\.slack\.com\/\w{1,20}\/|\/services\/(?=T\w{1,20}\/B\w{1,20}\/))[\w/]+/g,
+  /(\/bot(?=\d)|(?<![\w:])(?=\d{5,16}:AA))\d{1,16}(?::|%3A)[\w-]{6,}/g,
+  /(\/api\/(?:v\d{1,2}\/)?webhooks\/\d{1,24}\/|\/IncomingWebhook\/|\/open-apis\/bot\/v2\/hook\/)[\w/-]{16,}/g,
 ];
 
 export interface Redactor {
@@ -38,9 +45,8 @@ type OnTaken = (secret: string) => void;
 function markersFor(known: Iterable<KnownSecret>): readonly (readonly [form: string, marker: string])[] {
   const markers = new Map<string, string>();
   for (const each of known) {
-    const [value, marker] = typeof each === 'string' ? [each, LEFT_OUT] : [each[1], `($${each[0]})`];
-    for (const form of formsOf(value))
-      if (form.length >= KNOWN_LENGTH_MIN && form !== OWN_NAME && !markers.has(form)) markers.set(form, marker);
+    const marker = typeof each === 'string' ? LEFT_OUT : `($${each[0]})`;
+    for (const form of formsOf(each)) if (!markers.has(form)) markers.set(form, marker);
   }
   return [...markers].sort(([a], [b]) => b.length - a.length);
 }
@@ -48,6 +54,7 @@ function markersFor(known: Iterable<KnownSecret>): readonly (readonly [form: str
 /** @param onFound gets each secret that is recognised by its shape or by the words before it */
 export function createRedactor(known: Iterable<KnownSecret>, onFound?: OnTaken): Redactor {
   const markers = markersFor(known);
+  const words = markers.map(([form]) => (form.length < FREE_LENGTH_MIN ? asWord(form) : undefined));
   let encodings: readonly (RegExp | undefined)[] | undefined;
   let taken = 0;
   const onTaken: OnTaken = (secret) => {
@@ -58,7 +65,7 @@ export function createRedactor(known: Iterable<KnownSecret>, onFound?: OnTaken):
     let left = text;
     const patterns = /%[\da-f]{2}|\w\+\w/i.test(text) ? (encodings ??= markers.map(([form]) => urlEncodingsOf(form))) : [];
     for (const [at, [form, marker]] of markers.entries()) {
-      const parts = left.split(patterns[at] ?? form);
+      const parts = left.split(words[at] ?? patterns[at] ?? form);
       taken += parts.length - 1;
       left = parts.join(marker);
     }
@@ -69,6 +76,15 @@ export function createRedactor(known: Iterable<KnownSecret>, onFound?: OnTaken):
     return withoutMatches(left, SHAPED, onTaken);
   };
   return Object.assign(redact, { taken: () => taken });
+}
+
+/** Returns the secrets that a command line shows by their flags or their shapes, for a program that logs one by itself. */
+export function secretsInCommand(words: readonly string[]): readonly (readonly [name: string, value: string])[] {
+  const found = new Set<string>();
+  createRedactor([], (secret) => found.add(secret))(words.join(' '));
+  return [...found]
+    .filter((value) => !isPathOrAddress(value) && /^[^$-]/.test(value) && /\D/.test(value))
+    .map((value) => ['ARGUMENT', value]);
 }
 
 /** A line that is a JSON object, or one member of an indented one. */

@@ -6,16 +6,27 @@ export interface Span {
   readonly to: number;
 }
 
-const TELLING =
-  /passw(?:or)?d|passphrase|requirepass|(?:master|primary|rediscli_)auth|secret|token|credential|api[_-]?key|private[_-]?key|access[_-]?key/gi;
+/** These words mark a secret wherever they stand in a name. */
+const WORDS =
+  /passw(?:or)?d|passphrase|requirepass|(?:master|primary|rediscli_)auth|secret|token|credential|(?:api|private|access|encryption|signing|master|licen[cs]e|app|auth)[_-]?key/;
+/** These do so only at its end, because `passed` and `passive` are no secrets. Neither are `bypass` and nginx's `proxy_pass`. */
+const ABBREVIATIONS = /(?<!by|com|sur|(?:proxy|cgi|wsgi|grpc)_)pass|pwd|(?<=[_.-]|db|root)pw/;
+const TELLING = new RegExp(`${WORDS.source}|(?:${ABBREVIATIONS.source})\\d*(?![\\w-])`, 'gi');
+const ENDS_TELLINGLY = new RegExp(`(?:${WORDS.source}|${ABBREVIATIONS.source}|_key|_pin)\\d*$`, 'i');
+/** The shell's working directories. */
+const DIRECTORY_VARIABLE = /^(?:OLD)?PWD$/;
+
+/** True for `DB_PASSWORD`, and false for `PASSWORD_LENGTH`. */
+export const namesSecret = (name: string): boolean => ENDS_TELLINGLY.test(name) && !DIRECTORY_VARIABLE.test(name);
+
 const REST_OF_NAME = /[\w.-]*/y;
 const NAME_CHARACTER = /[\w.-]/;
 /** A name that ends in "file" holds a path, which is no secret. */
 const OF_FILE = /file$/i;
-const OF_PASSWORD = /passw(?:or)?d$/i;
+/** A lone "pass" before a colon is the verdict of a test, or the round of an algorithm. */
+const OF_PASSWORD = /(?:passw(?:or)?d|[_.-](?:pass|pwd|pw))$/i;
 
 interface Name {
-  /** The text of the name up to its end. */
   readonly text: string;
   readonly isQuoted: boolean;
   /** Whether the name is a flag, as in `--api-token`. */
@@ -29,12 +40,15 @@ interface Form {
   readonly value: RegExp;
 }
 
-const isOfSecret = ({ text }: Name): boolean => !OF_FILE.test(text);
+const isOfSecret = ({ text }: Name): boolean => !OF_FILE.test(text) && !DIRECTORY_VARIABLE.test(text);
 
 const FORMS: readonly Form[] = [
   // This is the form of JSON, also when it is nested in a JSON string.
   { fits: (name) => name.isQuoted && isOfSecret(name), between: /\\*"\s*:\s*\\*"/y, value: /[^"\\]+/y },
   { fits: (name) => name.isFlag && isOfSecret(name), between: /["']?,?\s+["']?/y, value: /[^\s"',\\]+/y },
+  // A quoted value may have spaces and punctuation.
+  { fits: isOfSecret, between: /\s*=\s*'/y, value: /[^'\n]{1,200}(?=')/y },
+  { fits: isOfSecret, between: /\s*=\s*\\*"(?![,:}\]])/y, value: /[^"\\\n]{1,200}(?=\\*")/y },
   { fits: isOfSecret, between: /\s*=\s*["']?/y, value: /[^\s"',;&\\]+/y },
   // This is the form in which programs print objects and people write settings.
   { fits: isOfSecret, between: /'?\s*:\s*'/y, value: /[^']+/y },
@@ -50,7 +64,7 @@ export function* namedSecrets(text: string): Generator<Span> {
     while (start > end && NAME_CHARACTER.test(text[start - 1]!)) start--;
     end = endOf(REST_OF_NAME, text, found.index) ?? found.index;
     const name = {
-      text: text.slice(found.index, end),
+      text: text.slice(start, end),
       isQuoted: text[start - 1] === '"',
       isFlag: isFlag(text.slice(start, end)),
     };

@@ -2,7 +2,7 @@
 // be edited at any time, and the owner's log still has what earlier processes have printed.
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, formsOf, isPathOrAddress, readJson } from '@reknit/base';
+import { attempt, formsOf, isPathOrAddress, readJson, secretsInCommand } from '@reknit/base';
 import * as v from 'valibot';
 import { createOwners } from '../owners/create-owners.js';
 import type { ServiceDeclaration, ServiceState } from '../owners/owner.js';
@@ -15,8 +15,6 @@ import { serviceNameOf } from './standing.js';
 /** A wrapper may export a secret that only its child has. */
 const PROCESSES_MAX = 4;
 const VALUES_MAX = 1000;
-/** No shorter text is redacted. */
-const FORM_LENGTH_MIN = 6;
 /** systemd gives its times in whole seconds. */
 const ROUNDING_MS = 1000;
 /** systemd, Docker and shells set these. Their values are ordinary words of a log, such as `postgres`. */
@@ -107,14 +105,14 @@ export class ServiceSecrets {
   }
 
   #add(ofProcesses: readonly Variable[]): void {
-    const { env, envFiles } = this.#declaration!;
+    const { env, envFiles, command } = this.#declaration!;
     this.#stamps = this.#stampsNow();
     const present: Record<string, string> = Object.assign({}, env, ...envFiles.map(variablesInFile));
-    const variables = [...Object.entries(present), ...Object.entries(env), ...ofProcesses];
+    const variables = [...Object.entries(present), ...Object.entries(env), ...secretsInCommand(command), ...ofProcesses];
     const fresh = variables.filter(([, value]) => !this.#unkept.has(value) && this.#kept.every((each) => each[1] !== value));
     if (fresh.length > 0) this.#onSecrets(variables);
     for (const variable of fresh) {
-      const forms = [...new Set(formsOf(variable[1]))].filter(({ length }) => length >= FORM_LENGTH_MIN);
+      const forms = [...new Set(formsOf(variable))];
       this.#unkept.set(variable[1], { variable, forms, isDeclared: variable[0] in present });
     }
     const log = fresh.length === 0 ? '' : (attempt(() => readFileSync(this.#logFile, 'utf8')) ?? '');
@@ -135,10 +133,10 @@ export class ServiceSecrets {
 }
 
 /**
- * Returns the values that the variables of these components have or had. It asks no owner unless a component names it.
+ * Returns the variables that these components have or had. It asks no owner unless a component names it.
  * @param directory where the agent keeps the files of its components
  */
-export async function ownedSecretsOf(components: readonly ProcessComponent[], directory: string): Promise<readonly string[]> {
+export async function ownedSecretsOf(components: readonly ProcessComponent[], directory: string): Promise<readonly Variable[]> {
   const owned = components.filter(serviceNameOf);
   if (owned.length === 0) return [];
   const owners = createOwners();
@@ -146,12 +144,17 @@ export async function ownedSecretsOf(components: readonly ProcessComponent[], di
     const asked = Promise.all([owners[kind].declaration(name), owners[kind].read(name)]);
     const [declaration, state] = await asked.catch(() => []);
     if (declaration === undefined) return [];
-    const { env, instances } = declaration;
+    const { env, command, instances } = declaration;
     const ofInstance = instances.length === 1 ? await variablesOf(kind, instances[0]!) : [];
-    return [...Object.entries(env), ...secretsAmong(environmentOf(state), declaration), ...ofInstance];
+    return [
+      ...Object.entries(env),
+      ...secretsInCommand(command),
+      ...secretsAmong(environmentOf(state), declaration),
+      ...ofInstance,
+    ];
   };
   const present = await Promise.all(owned.map((each) => serviceNameOf(each)!).map(({ kind, name }) => variablesOf(kind, name)));
   for (const owner of Object.values(owners)) owner.close();
   const former = owned.flatMap(subjectsOf).flatMap((subject) => readKept(join(directory, `${subject}.log`)));
-  return [...present.flat(), ...former].map(([, value]) => value);
+  return [...present.flat(), ...former];
 }

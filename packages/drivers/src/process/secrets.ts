@@ -1,5 +1,5 @@
-// The values that must not be shown of each instance: those of its `env`, and those that its env files held whenever they were read.
-import { createRedactor, type Redactor } from '@reknit/base';
+// The values that must not be shown of each instance: those of its `env` and its command line, and those that its env files held whenever they were read.
+import { createRedactor, type Redactor, secretsInCommand } from '@reknit/base';
 import { type Coded, cleanedValues } from '@reknit/base/codes';
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ProcessInstance } from './instantiate.js';
@@ -45,7 +45,11 @@ export class Secrets {
     this.updates.get(subject)?.();
     // The log of a process that ended before this agent began is read too.
     if (!this.#fromFiles.has(subject)) this.addAdopted(instance, () => undefined);
-    return [...secretsIn(instance.env), ...(this.#fromFiles.get(subject) ?? [])];
+    return [
+      ...secretsIn(instance.env),
+      ...secretsInCommand([instance.command, ...instance.args]),
+      ...(this.#fromFiles.get(subject) ?? []),
+    ];
   }
 
   /** Redacts the detail, which may quote declared commands and URLs with their passwords. */

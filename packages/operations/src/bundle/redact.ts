@@ -56,8 +56,8 @@ export function secretValues(value: unknown): readonly string[] {
 const withoutReferences = (name: string, value: unknown): unknown =>
   /^(?:env|file|format|prefix)$/.test(name) ? undefined : value;
 
-/** Returns the current values in the env files of all instances. An instance may have moved to a spare port. */
-export function envFileValues(components: readonly ProcessComponent[]): readonly string[] {
+/** Returns the current variables in the env files of all instances. An instance may have moved to a spare port. */
+export function envFileVariables(components: readonly ProcessComponent[]): readonly (readonly [string, string])[] {
   const sources = components.flatMap(({ name, instances, ports, envFiles, expandEnv = false, env }) => {
     if (envFiles === undefined) return [];
     // A component that is scaled to 0 still has its logs.
@@ -69,7 +69,7 @@ export function envFileValues(components: readonly ProcessComponent[]): readonly
     );
   });
   const distinct = new Map(sources.map((source) => [JSON.stringify(source), source]));
-  return [...distinct.values()].flatMap(envFileEntries).map(([, value]) => value);
+  return [...distinct.values()].flatMap(envFileEntries);
 }
 
 /** A URL without a user and a query, whose path has only short words. */

@@ -1,13 +1,14 @@
 // Collects the secrets in a deployment's own files, which neither a bundle nor the dashboard may show.
 import { readFileSync } from 'node:fs';
+import { type KnownSecret, namesSecret, secretsInCommand } from '@reknit/base';
 import { ownedSecretsOf, readPassword } from '@reknit/drivers';
 import { type BackupSettings, backupCredentials, componentsDirectory, pageSecrets, readAgentFile } from '@reknit/host/agent';
 import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent/agent-config.js';
 import { readLayout, secretPath } from '../cluster/deployment/layout.js';
 import { orElse } from '../common/files.js';
-import { envFileValues, secretValues, spellingsOf, withoutOpenAddresses } from './redact.js';
+import { envFileVariables, secretValues, spellingsOf, withoutOpenAddresses } from './redact.js';
 
-export async function secretsOf(dataDir: string): Promise<readonly string[]> {
+export async function secretsOf(dataDir: string): Promise<readonly KnownSecret[]> {
   const config = readAgentConfig(dataDir);
   const secret = bytesOf(configuredSecret(dataDir) ?? secretPath(dataDir));
   // The token of a fleet is its name.
@@ -15,16 +16,17 @@ export async function secretsOf(dataDir: string): Promise<readonly string[]> {
   const environments = [process.env, environmentOfAgent(dataDir)];
   const pages = config?.pages ?? [];
   const passwordFile = config?.store?.passwordFile;
+  const components = configuredComponents(dataDir);
+  const variables = [
+    ...components.flatMap(({ env = {}, command = [] }) => [...Object.entries(env), ...secretsInCommand(command)]),
+    ...envFileVariables(components),
+    ...(await ownedSecretsOf(components, componentsDirectory(dataDir))),
+  ];
   return [
     ...(secret === undefined ? [] : spellingsOf(secret)),
-    ...withoutOpenAddresses(
-      [
-        ...secretValues(config),
-        ...envFileValues(configuredComponents(dataDir)),
-        ...(await ownedSecretsOf(configuredComponents(dataDir), componentsDirectory(dataDir))),
-      ],
-      configuredComponents(dataDir),
-    ),
+    ...withoutOpenAddresses([...secretValues(config), ...variables.map(([, value]) => value)], components),
+    // Only its name tells that a short value is secret.
+    ...variables.filter(([name]) => namesSecret(name)),
     ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
     ...[config, ...(config?.components ?? [])].flatMap((each) => backupSecrets(each?.backup, environments)),
     ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),

@@ -1,7 +1,7 @@
 // Removes secrets from all that the dashboard sends, by the rules of `reknit bundle`.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createRedactor } from '@reknit/base';
+import { createRedactor, type KnownSecret } from '@reknit/base';
 import { type Coded, cleanedValues } from '@reknit/base/codes';
 import type { DashboardSources } from '@reknit/host/agent';
 import { secretsOf } from '../bundle/secrets.js';
@@ -24,7 +24,7 @@ const IDENTIFIERS: ReadonlySet<string> = new Set([
 export class Redaction {
   readonly #sources: Pick<DashboardSources, 'config' | 'specification'>;
   /** Old secrets are kept, because the logs still have them. */
-  readonly #known: Set<string> = new Set();
+  readonly #known: Map<string, KnownSecret> = new Map();
   #last: { readonly revision: number; readonly at: number; readonly redact: Promise<Redact> } | undefined;
 
   constructor(sources: Pick<DashboardSources, 'config' | 'specification'>) {
@@ -61,7 +61,8 @@ export class Redaction {
     await nextTurn();
     // Logs are sent line by line, so each line of a secret counts as one.
     for (const secret of await secretsOf(this.#sources.config.dataDir))
-      for (const part of [secret, ...secret.split(/\r?\n/)]) this.#known.add(part);
-    return createRedactor(this.#known);
+      for (const part of [secret, ...(typeof secret === 'string' ? secret.split(/\r?\n/) : [])])
+        this.#known.set(JSON.stringify(part), part);
+    return createRedactor(this.#known.values());
   }
 }
