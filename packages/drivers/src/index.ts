@@ -61,6 +61,7 @@ export {
   VARIABLES,
 } from './process/component.js';
 export type { ProcessDriverOptions } from './process/driver-options.js';
+export { type Inherit, inheritingFrom, programDigestOf } from './process/inherited-variables.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
 export { envFileEntries, type Launch, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
 export { type CommandBeside, launchBeside, logInBeside } from './process/launch-beside.js';
@@ -70,7 +71,7 @@ export { ownerMark } from './process/owner-variables.js';
 export { childrenOf } from './process/proc-table.js';
 export { ProcessDriver } from './process/process-driver.js';
 export type { Group, MarkedProcess, ProcessGroups } from './process/process-group.js';
-export { ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';
+export { createProcessPlatform, ownerOfProcess, type ProcessPlatform } from './process/process-platform.js';
 export { withReleases } from './process/releases.js';
 export { restoreLimits } from './process/restore-limits.js';
 export { findRunningInstances, type RunningInstance } from './process/running-instances.js';

@@ -23,7 +23,7 @@ export interface SpawnOptions {
   readonly args: readonly string[];
   /** The default is this process's working directory. */
   readonly cwd?: string;
-  /** These are added to this process's environment. */
+  /** These are added to this process's environment. A process of another user gets only these. */
   readonly env?: Readonly<Record<string, string>>;
   /** Both streams are appended to this file. */
   readonly logFile: string;

@@ -231,7 +231,7 @@ export class FactCollection {
     const { variables } = view.managed;
     // Of an adopted process the variables are not known, so none is taken for missing.
     const setVariables = [...new Set(errors.flatMap(variablesIn))].filter(
-      (name) => variables === undefined || (variables[name] ?? (view.owned ? '' : process.env[name]) ?? '') !== '',
+      (name) => variables === undefined || (variables[name] ?? '') !== '',
     );
     this.#add({
       errors,

@@ -69,7 +69,9 @@ const versions = new Map<string, number>();
 function versionIn(directory: string, ids: Layout['ids']): number | undefined {
   const program = join(directory, 'pg_controldata');
   const key = `${program} ${fs.statSync(program).ctimeMs}`;
-  const ask = (): string => spawnSync(program, ['--version'], { ...ids, cwd: '/', encoding: 'utf8', timeout: 5000 }).stdout ?? '';
+  const ask = (): string =>
+    spawnSync(program, ['--version'], { ...ids, env: { PATH: process.env.PATH }, cwd: '/', encoding: 'utf8', timeout: 5000 })
+      .stdout ?? '';
   const version = versions.get(key) ?? Number(/\(PostgreSQL\) (\d+)/.exec(ask())?.[1]);
   if (Number.isNaN(version)) return undefined;
   versions.set(key, version);

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createRedactor, type Millis, type Redactor } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { resolveAccount } from '../process/accounts.js';
+import type { Inherit } from '../process/inherited-variables.js';
 import { envFileEntries } from '../process/launch.js';
 import { secretsIn } from '../process/secrets.js';
 import { timedOut } from './no-answer.js';
@@ -34,7 +35,7 @@ function variablesOf(probe: CommandProbe): ProgramVariables {
   return variables;
 }
 
-export function askCommand(probe: CommandProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
+export function askCommand(probe: CommandProbe, timeoutMs: Millis, inherit: Inherit): Promise<ProbeAnswer> {
   const { command, args, cwd, env, runAs = {} } = probe;
   const program = variablesOf(probe);
   return new Promise((resolve) => {
@@ -42,7 +43,7 @@ export function askCommand(probe: CommandProbe, timeoutMs: Millis): Promise<Prob
     const child = spawn(command, args, {
       ...(cwd === undefined ? {} : { cwd }),
       ...account.ids,
-      env: { ...program.env, ...process.env, ...account.env, ...env },
+      env: { ...program.env, ...inherit({ ...runAs, ids: account.ids }), ...account.env, ...env },
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

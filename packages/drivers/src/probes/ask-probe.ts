@@ -3,6 +3,7 @@
 import { type Millis, messageOf, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/recovery';
 import { askKind } from '../kinds/ask-kind.js';
+import { type Inherit, inheritingFrom } from '../process/inherited-variables.js';
 import { askCommand } from './ask-command.js';
 import { askGrpc } from './ask-grpc.js';
 import { askHttp } from './ask-http.js';
@@ -11,16 +12,20 @@ import { serverAt } from './greetings.js';
 import { SPEAKS_MYSQL } from './no-answer.js';
 import { addressOf } from './probe-address.js';
 
-export async function askProbe(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
+export async function askProbe(
+  probe: ProbeSpec,
+  timeoutMs: Millis,
+  inherit: Inherit = inheritingFrom(process.env),
+): Promise<ProbeAnswer> {
   try {
-    return await ask(probe, timeoutMs);
+    return await ask(probe, timeoutMs, inherit);
   } catch (error) {
     // An invalid address or URL counts as one where nobody listens.
     return { outcome: 'refused', detail: messageOf(error) };
   }
 }
 
-function ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
+function ask(probe: ProbeSpec, timeoutMs: Millis, inherit: Inherit): Promise<ProbeAnswer> {
   switch (probe.kind) {
     case 'http':
       return unlessMysql(addressOf(probe)!, timeoutMs, () => askHttp(probe, timeoutMs));
@@ -29,7 +34,7 @@ function ask(probe: ProbeSpec, timeoutMs: Millis): Promise<ProbeAnswer> {
     case 'grpc':
       return unlessMysql(probe.address, timeoutMs, () => askGrpc(probe, timeoutMs));
     case 'command':
-      return askCommand(probe, timeoutMs);
+      return askCommand(probe, timeoutMs, inherit);
     case 'driver':
       return askKind(probe, timeoutMs);
     default:

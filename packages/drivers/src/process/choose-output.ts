@@ -33,7 +33,7 @@ export function chooseOutput(program: Program, declared: OutputLog['output'], di
   if (!reopensOutput && declared === undefined) return { kind: 'file' };
   const module = handlesNodeOptions ? undefined : attempt(() => writeModule(directory));
   if (module === undefined) return { kind: 'pipe', warning: MAY_LOSE };
-  const options = program.env.NODE_OPTIONS ?? process.env.NODE_OPTIONS ?? '';
+  const options = program.env.NODE_OPTIONS ?? '';
   return { kind: 'pipe', env: { NODE_OPTIONS: `${options} --require ${JSON.stringify(module)}`.trimStart() } };
 }
 

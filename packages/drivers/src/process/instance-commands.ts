@@ -5,6 +5,7 @@ import type { Action, ActOutcome, Hook, HookOutcome, Incident, Instruments, Orde
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { type CommandRequest, CommandRunner, type CommandRunnerOptions } from './command-runner.js';
 import type { DeclaredCommand, ProcessRollout } from './component.js';
+import type { Inherit } from './inherited-variables.js';
 import { instantiate, type ProcessInstance } from './instantiate.js';
 import { prepareLaunch } from './launch.js';
 import { type ManagedInstance, nextDeclaration } from './managed-instance.js';
@@ -21,6 +22,7 @@ const UNSEEN = 'was started by an agent that has since exited, and is not run ag
 
 export interface InstanceCommandsOptions extends CommandRunnerOptions {
   readonly secrets: Secrets;
+  readonly inherit?: Inherit | undefined;
   readonly instruments: Pick<Instruments, 'ask'>;
   /** Returns undefined while the instance does not run. */
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
@@ -115,7 +117,7 @@ export class InstanceCommands {
   }
 
   #request(instance: ProcessInstance, purpose: Purpose, command: DeclaredCommand, input: string = NO_INCIDENT): CommandRequest {
-    const { secrets, processOf } = this.#options;
+    const { secrets, processOf, inherit } = this.#options;
     const { subject, cwd } = instance;
     return {
       ...command,
@@ -126,7 +128,12 @@ export class InstanceCommands {
         if (!existsSync(cwd)) throw new Error(`its working directory ${cwd} is not there`);
         const { options, fromFiles } = prepareLaunch(instance, purpose === 'before-start' ? 'if present' : 'required');
         secrets.add(subject, Object.entries(fromFiles));
-        const env = { ...options.env, REKNIT_SUBJECT: subject, REKNIT_PID: `${processOf(subject)?.pid ?? ''}` };
+        const env = {
+          ...inherit?.({ ...instance, ids: options.ids }),
+          ...options.env,
+          REKNIT_SUBJECT: subject,
+          REKNIT_PID: `${processOf(subject)?.pid ?? ''}`,
+        };
         return { ...options, env };
       },
     };

@@ -6,6 +6,7 @@ import type { DetectSpec, DriverTarget, ProbeSpec, VerifySpec } from '@reknit/re
 import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import { withProxyProgram } from '../proxy/proxy-component.js';
 import { type OutputLog, type ProcessComponent, type ProcessOptions, subjectsOf } from './component.js';
+import { type Heir, programDigestOf } from './inherited-variables.js';
 
 /** Everything that is needed to run, watch and verify one instance. */
 export interface ProcessInstance extends ProcessOptions {
@@ -18,6 +19,8 @@ export interface ProcessInstance extends ProcessOptions {
   readonly log: OutputLog;
   readonly detect: readonly DetectSpec[];
   readonly verify: VerifySpec;
+  /** It decides what a program with a `user` inherits. */
+  readonly programDigest?: string;
   /** What the repair actions of its kind are told. */
   readonly target?: DriverTarget;
 }
@@ -38,7 +41,8 @@ export function instantiate(component: ProcessComponent, { instance, port }: Ins
   };
   const fill = <Value>(value: Value): Value => fillIn(value, values);
   const [command = '', ...args] = withProxyProgram(fill(component.command));
-  const options = fill(optionsOf(component));
+  const programDigest = programDigestOf(component);
+  const options = { ...fill(optionsOf(component)), ...(programDigest && { programDigest }) };
   const verify = fill(component.verify);
   const cwd = fill(component.cwd);
   const address = component.replication?.peers.find((peer) => peer.subject === subject)?.address;
@@ -71,11 +75,14 @@ function optionsOf({ user, group, envFiles, expandEnv, limits, hooks, reload, ru
 /** A probe's command gets the program's variables, and runs as its user, who may be able to change it. */
 function forInstance<Spec extends { readonly probe: ProbeSpec }>(
   spec: Spec,
-  { user, group, envFiles, expandEnv }: ProcessOptions,
+  { user, group, envFiles, expandEnv, programDigest }: ProcessOptions & Heir,
   target: DriverTarget,
 ): Spec {
   if (spec.probe.kind === 'driver') return { ...spec, probe: { ...spec.probe, target } };
   if (spec.probe.kind !== 'command') return spec;
   const program = { env: target.env, ...(envFiles && { envFiles }), ...(expandEnv && { expandEnv }) };
-  return { ...spec, probe: { ...spec.probe, program, ...((user ?? group) !== undefined && { runAs: { user, group } }) } };
+  return {
+    ...spec,
+    probe: { ...spec.probe, program, ...((user ?? group) !== undefined && { runAs: { user, group, programDigest } }) },
+  };
 }

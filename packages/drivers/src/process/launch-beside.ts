@@ -6,6 +6,7 @@ import type { Disk } from '@reknit/runtime';
 import { KINDS } from '../kinds/built-in.js';
 import { type ClientCommand, isReplicatedKind } from '../kinds/replicated-kind.js';
 import { type ProcessComponent, subjectsOf } from './component.js';
+import type { Inherit } from './inherited-variables.js';
 import { instantiate } from './instantiate.js';
 import { type Launch, prepareLaunch } from './launch.js';
 import { PortAssignments } from './port-assignments.js';
@@ -20,14 +21,17 @@ interface Surroundings {
   readonly disk: Disk;
   readonly directory: string;
   readonly command: ClientCommand;
+  /** Returns the agent's variables, to which those of the command are added. */
+  readonly inherit?: Inherit;
 }
 
-function prepare(declared: ProcessComponent, name: string, { disk, directory, command }: Surroundings) {
+function prepare(declared: ProcessComponent, name: string, { disk, directory, command: given, inherit }: Surroundings) {
   const component = { ...declared, instances: Math.max(1, declared.instances) };
   const subjects = subjectsOf(component);
   const ports = new PortAssignments(component, disk, join(directory, `${component.name}.places.json`));
   const instance = instantiate(component, ports.of(subjects.includes(name) ? name : subjects[0]!));
   const { options } = prepareLaunch(instance);
+  const command = { ...given, inherited: { ...inherit?.({ ...instance, ids: options.ids }), ...given.inherited } };
   const kind = ownValue(KINDS, component.driver);
   const database = isReplicatedKind(kind) ? kind.replication : undefined;
   const self = component.replication?.peers.find(({ subject }) => subject === instance.subject);

@@ -88,7 +88,7 @@ export class ProcessDriver implements Driver {
     this.#platform = platform ?? createProcessPlatform(runtime.processes);
     this.#instruments = instruments;
     this.#detectors = detectors;
-    const { groups } = this.#platform;
+    const [{ groups, inherit }, secrets] = [this.#platform, this.#secrets];
     const trees = this.#platform.trees?.(runtime, directory);
     this.#host = { clock: runtime.clock, groups, trees };
     this.#registry = new InstanceRegistry({ runtime, platform: this.#platform, directory }, components, surplus);
@@ -109,10 +109,10 @@ export class ProcessDriver implements Driver {
     const instances = () => [...bySubject.values()].map(({ instance }) => instance);
     const pidOf = (subject: string): number | undefined => this.leaderOf(subject)?.pid;
     const processOf = (subject: string): ProcessIdentity | undefined => this.leaderOf(subject);
-    this.#commands = new InstanceCommands({ runtime, groups, directory, secrets: this.#secrets, processOf, instruments });
+    this.#commands = new InstanceCommands({ runtime, groups, directory, secrets, processOf, instruments, inherit });
     this.#logs = new Logs({ runtime, platform: this.#platform, directory, instances, pidOf });
     this.#memory = new MemoryLimits({ runtime, directory, trees, bySubject, processOf });
-    this.parts = { runtime, platform: this.#platform, trees, logs: this.#logs, secrets: this.#secrets, bySubject };
+    this.parts = { runtime, platform: this.#platform, trees, logs: this.#logs, secrets, bySubject };
     if (this.#platform.hasProc) this.examiner = new Examiner({ ...this.parts, instruments, bySubject, processOf });
     for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
   }

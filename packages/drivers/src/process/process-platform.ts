@@ -9,6 +9,7 @@ import type { Processes, Runtime } from '@reknit/runtime';
 import { readBytes } from '../files/guarded-fs.js';
 import { lookAt, readEffort } from '../node/proc-inspect.js';
 import { chooseOutput } from './choose-output.js';
+import { type Inherit, inheritingFrom } from './inherited-variables.js';
 import type { ProcessInstance } from './instantiate.js';
 import { holdsSocket, lacksListener, listenersOn } from './listeners.js';
 import { type LogFiles, logFiles } from './log-files.js';
@@ -25,6 +26,8 @@ export interface ProcessPlatform {
   readonly groups: ProcessGroups;
   /** Without this method, processes are found by their group and their environment only. */
   trees?(runtime: TreesRuntime, directory: string): ProcessTrees;
+  /** Returns the variables of the agent that a program and its commands get. */
+  readonly inherit?: Inherit;
   /** Its processes are those of /proc. Only then is a history kept, and a root cause looked for. */
   readonly hasProc?: boolean;
   /** Returns an id for each socket that listens on this port. Without it, every answer counts as the current incarnation's. */
@@ -61,7 +64,8 @@ export interface ProcessPlatform {
 /** A file is read on the agent's event loop, at each start. */
 const DIGESTED_BYTES_MAX = 4 * 1024 * 1024;
 
-export const createProcessPlatform = (processes: Processes): ProcessPlatform => ({
+export const createProcessPlatform = (processes: Processes, inherit: Inherit = inheritingFrom(process.env)): ProcessPlatform => ({
+  inherit,
   groups: createProcessGroups(processes),
   trees: (runtime, directory) => new ProcessTrees(runtime, directory),
   hasProc: true,

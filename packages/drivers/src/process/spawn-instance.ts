@@ -23,7 +23,7 @@ export interface Spawner {
 type Output = Pick<SpawnOptions, 'logFile' | 'descriptors' | 'env'>;
 
 /** Python holds its output back in blocks unless it writes to a terminal. An empty value, declared or inherited, lets it do that. */
-const unbuffered = (): Readonly<Record<string, string>> => ({ PYTHONUNBUFFERED: process.env.PYTHONUNBUFFERED ?? '1' });
+const UNBUFFERED: Variables = { PYTHONUNBUFFERED: '1' };
 
 /** @param marks the variables by which its processes are found again @throws if it cannot be started */
 export function spawnInstance(
@@ -39,8 +39,9 @@ export function spawnInstance(
   if (!runtime.disk.exists(cwd)) throw new Error(`its working directory ${cwd} is not there`);
   const { options, fromFiles } = prepareLaunch(instance);
   secrets.add(subject, Object.entries(fromFiles));
+  const variables = { ...platform.inherit?.({ ...instance, ids: options.ids }), ...options.env };
   const words = [instance.command, ...instance.args];
-  const container = trees?.containers.plan({ subject, token: marks[LAUNCH_VARIABLE]!, words, env: options.env });
+  const container = trees?.containers.plan({ subject, token: marks[LAUNCH_VARIABLE]!, words, env: variables });
   // Limits on Docker's client would not reach the program. Without a cgroup's limit, the agent polls the container's memory.
   const limits = container === undefined ? instance.limits : undefined;
   const [command = '', ...args] = withFileLimit(container?.words ?? words, limits?.files);
@@ -51,8 +52,8 @@ export function spawnInstance(
   managed.hasDaemonised = false;
   managed.notReady = undefined;
   managed.isAnsweringBadly = false;
-  managed.variables = options.env;
-  const env = { ...unbuffered(), ...options.env, ...marks };
+  managed.variables = variables;
+  const env = { ...UNBUFFERED, ...variables, ...marks };
   const spawn = (files: Output & Pick<SpawnOptions, 'markerFile'>): ProcessIdentity =>
     spawnAs(runtime.processes, { ...options, command, args, ...files, env: { ...env, ...files.env } }, ({ code, signal }) => {
       onExit({ ...(code === undefined ? {} : { code }), ...(signal === undefined ? {} : { signal }) });
@@ -65,7 +66,7 @@ export function spawnInstance(
   const throughPipe = (output: number, more: Variables): ProcessIdentity =>
     start({ logFile: '/dev/null', descriptors: { output }, env: more });
   const process =
-    (mayNeedPipe ? logs.withPipe(instance, options.env, throughPipe) : undefined) ??
+    (mayNeedPipe ? logs.withPipe(instance, variables, throughPipe) : undefined) ??
     logs.withOpen(instance, options.ids, (logFile) => start({ logFile }));
   container?.follow(process);
   const created = platform.endOf(logs.fileOf(instance));

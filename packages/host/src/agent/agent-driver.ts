@@ -2,7 +2,14 @@
 // them.
 
 import { messageOf } from '@reknit/base';
-import { combineDrivers, createNodeDriver, OwnedDriver, ownerMark, type ProcessComponent } from '@reknit/drivers';
+import {
+  combineDrivers,
+  createNodeDriver,
+  createProcessPlatform,
+  OwnedDriver,
+  ownerMark,
+  type ProcessComponent,
+} from '@reknit/drivers';
 import { Detectors, type Driver, type Engine, type FencingWatchdog } from '@reknit/recovery';
 import type { Inquiries } from '@reknit/recovery/causes';
 import { lastResortOf } from '@reknit/store';
@@ -62,6 +69,7 @@ export async function createAgentDriver(
     askAsWitness,
     nodes: platform,
     processes,
+    inherit,
     createFencingWatchdog,
   }: DriverPlatform,
   engine: () => Engine | undefined,
@@ -84,7 +92,10 @@ export async function createAgentDriver(
     if (programs === undefined) {
       const detectors = new Detectors({ runtime, instruments });
       const options = { runtime, components, surplus, directory, instruments, detectors };
-      programs = { detectors, driver: new OwnedDriver({ ...options, ...(processes && { platform: processes }) }) };
+      programs = {
+        detectors,
+        driver: new OwnedDriver({ ...options, platform: processes ?? createProcessPlatform(runtime.processes, inherit) }),
+      };
       drivers.push(programs.driver);
     }
     return programs.driver;

@@ -71,6 +71,7 @@ export type { RolloutReport } from './desired/specification.js';
 export { withdrawnIn } from './desired/withdrawn.js';
 export { componentFor, servicesIn } from './discovery.js';
 export { whyFencingFails } from './guards/fencing-proof.js';
+export { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';

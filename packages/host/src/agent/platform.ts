@@ -2,7 +2,7 @@
 // and the truth checker in virtual time.
 import type { ClusterSecret } from '@reknit/base';
 import type { ChannelSpec } from '@reknit/config';
-import type { NodePlatform, Owners, ProcessDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/drivers';
+import type { Inherit, NodePlatform, Owners, ProcessDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/drivers';
 import type { Driver, Engine, FencingWatchdog, Instruments, KillSwitchReader, PageChannel, StoreClient } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import type { AgentTls } from './agent-tls.js';
@@ -29,6 +29,8 @@ export interface AgentPlatform {
   readonly afterGroupStop?: boolean;
   readonly killSwitch?: KillSwitchReader;
   readonly instruments: Instruments;
+  /** Returns the variables that a program of the real machine gets. */
+  readonly inherit?: Inherit;
   /** Probes a subject of any host from outside. The default is `instruments.ask`. */
   readonly askAsWitness?: Instruments['ask'];
   /** Its `transport`, if it has one, carries every call to a store. */

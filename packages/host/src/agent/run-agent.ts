@@ -19,6 +19,7 @@ import { createFencingWatchdog } from './fencing-watchdog.js';
 import { createWitnessProbe } from './gossip/witness-probe.js';
 import { createAgentGuards } from './guards/agent-guards.js';
 import { keptForkProblems } from './guards/kept-forks.js';
+import { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 import { startNodeServices } from './node-services.js';
 import { channelOf } from './pages.js';
 import { PrimaryRoutes } from './primary-route.js';
@@ -49,6 +50,8 @@ export async function runAgent(
   return await startAlone(config.dataDir, runtime, () => {
     const afterGroupStop = takeGroupStop(config.dataDir);
     onLocked?.();
+    recordInheritingPrograms(config.dataDir, config);
+    const inherit = inheritanceIn(config.dataDir, process.env, config);
     return createAgent(config, {
       runtime,
       hostName: hostname(),
@@ -59,7 +62,8 @@ export async function runAgent(
       afterGroupStop,
       killSwitch: killSwitchFile(killSwitchPath(config.dataDir)),
       askAsWitness: createWitnessProbe(createNodePlatform(tls)),
-      instruments: createInstruments(runtime.log),
+      inherit,
+      instruments: createInstruments(runtime.log, inherit),
       nodes: provingPlatform(createNodePlatform(tls), secret),
       createFencingWatchdog,
       guards: createAgentGuards(runtime, config.dataDir, () => [

@@ -56,7 +56,11 @@ export type ProbeSpec =
         readonly expandEnv?: boolean;
       };
       /** The user and group as names or numbers. The default is the agent's. */
-      readonly runAs?: { readonly user?: string | undefined; readonly group?: string | undefined };
+      readonly runAs?: {
+        readonly user?: string | undefined;
+        readonly group?: string | undefined;
+        readonly programDigest?: string | undefined;
+      };
     }
   | {
       /** It calls a function of the component's kind. */

@@ -40,6 +40,8 @@ export function supervisionObstacle(): { readonly cause: string; readonly cure: 
 const ownIdentity = (): ProcessIdentity =>
   identify(process.pid) ?? { pid: process.pid, startTime: Math.round(performance.timeOrigin) };
 
+export const isOtherUser = (ids: SpawnOptions['ids']): boolean => ids !== undefined && ids.uid !== process.geteuid?.();
+
 function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
   const given = options.descriptors ?? {};
   const output = given.output ?? openLog(options.logFile);
@@ -54,7 +56,7 @@ function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => voi
       ...options.ids,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
       stdio: [given.input ?? input, output, output, ...beyondStreams],
-      env: { ...process.env, ...options.env },
+      env: { ...(!isOtherUser(options.ids) && process.env), ...options.env },
     });
     // The process need not read its input.
     child.stdin?.on('error', () => {}).end(options.input);

@@ -54,12 +54,20 @@ export async function findPageProblems(specs: readonly PageSpec[], environment: 
   return (await Promise.all(problems)).flat();
 }
 
-/** Returns what the variables and files hold now, so that it can be removed from a bundle. */
-export async function pageSecrets(specs: readonly PageSpec[], environment: Environment): Promise<readonly string[]> {
-  const sources = specs
+const sourcesOf = (specs: readonly PageSpec[]): readonly ValueSource[] =>
+  specs
     .flatMap((spec) => destinationOf(spec) ?? [])
     .flatMap(({ url, headers = {}, secret }) => [url, ...Object.values(headers)].concat(secret ?? []));
-  const values = sources.map((source) => (typeof source === 'string' ? source : storedIn(source, environment).catch(() => [])));
+
+/** Returns the names of the variables that the channels read. */
+export const pageVariables = (specs: readonly PageSpec[]): readonly string[] =>
+  sourcesOf(specs).flatMap((source) => (typeof source !== 'string' && 'env' in source ? source.env : []));
+
+/** Returns what the variables and files hold now, so that it can be removed from a bundle. */
+export async function pageSecrets(specs: readonly PageSpec[], environment: Environment): Promise<readonly string[]> {
+  const values = sourcesOf(specs).map((source) =>
+    typeof source === 'string' ? source : storedIn(source, environment).catch(() => []),
+  );
   return (await Promise.all(values)).flat();
 }
 

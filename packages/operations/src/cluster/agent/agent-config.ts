@@ -13,6 +13,7 @@ import {
   initialCluster,
   placesOf,
   type RememberedNames,
+  recordInheritingPrograms,
   rememberNames,
   writeConfigFile,
 } from '@reknit/host/agent';
@@ -99,6 +100,7 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
   const directory = join(config.dataDir, 'agent');
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
+    recordInheritingPrograms(dataDir, last);
     writeConfigFile(agentConfigPath(dataDir), next);
   } catch (error) {
     throw cannotWrite(directory, error);

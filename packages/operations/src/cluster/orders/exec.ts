@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '@reknit/base';
 import { type CommandBeside, logInBeside, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import { componentsDirectory } from '@reknit/host/agent';
+import { componentsDirectory, inheritanceIn } from '@reknit/host/agent';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import { readAgentProcess, requireOwner } from '../agent/agent-process.js';
@@ -21,7 +21,7 @@ const only = (variables: NodeJS.ProcessEnv, keeps: (name: string) => boolean): N
   Object.fromEntries(Object.entries(variables).filter(([name]) => keeps(name)));
 
 /**
- * The environment is complete. As for the program, it begins with that of the agent, or without one with this process's.
+ * The environment is complete. It begins with what the program inherits from the agent, or without one from this process.
  * @param name an instance, or a component, which stands for its primary if that is on this host, and else for its first instance
  * @throws OperationError
  */
@@ -36,11 +36,12 @@ export async function planExec(name: string, words: readonly string[]): Promise<
     throw invalidError(`${name} is a member of the store`, 'name a component, or one of its instances');
   if ((component.observe ?? component.policy.isOwned) !== undefined)
     throw invalidError(`${name} is only observed, so its environment is not known`, 'run the command where it is started');
-  const inherited = only(readAgentProcess(dataDir)?.environment ?? process.env, (each) => !OF_THE_AGENT.test(each));
-  const command = { words, inherited: { ...inherited, ...only(process.env, (each) => OF_THE_TERMINAL.test(each)) } };
+  const ofAgent = only(readAgentProcess(dataDir)?.environment ?? process.env, (each) => !OF_THE_AGENT.test(each));
+  const command = { words, inherited: only(process.env, (each) => OF_THE_TERMINAL.test(each)) };
+  const inherit = inheritanceIn(dataDir, ofAgent, config);
   const meant = (component.name === name && (await primaryOf(dataDir, component))) || name;
   const planned = await prepared(name, () =>
-    logInBeside(component, meant, { disk: createNodeDisk(), directory: componentsDirectory(dataDir), command }),
+    logInBeside(component, meant, { disk: createNodeDisk(), directory: componentsDirectory(dataDir), command, inherit }),
   );
   if (!existsSync(planned.cwd))
     throw new OperationError(`the working directory of ${name}, ${planned.cwd}, is not there`, 'restore it, or correct  cwd:');
