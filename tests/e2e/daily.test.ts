@@ -73,7 +73,9 @@ describe.concurrent('an operator', () => {
     expect(await site.versions()).toEqual(['v1', undefined]);
 
     await site.change('scale', 'web', '0');
-    const { changes } = await site.apply({ other: site.web('other', { instances: 1 }) });
+    site.declare({ other: site.web('other', { instances: 1 }) });
+    expectFailure(await site.command('apply', '-f', 'reknit.yaml'), 2, /lacks web, .* --confirm web$/m);
+    const { changes } = await site.change('apply', '-f', 'reknit.yaml', '--confirm', 'web');
     expect(changes.map(({ kind, component }) => `${component} ${kind}`)).toEqual(['other added', 'web removed']);
   });
 

@@ -1,5 +1,5 @@
 // Changes of a database end with a write, and rollbacks keep its backup, with production agents in virtual time.
-import { rollBack } from '@reknit/operations/apply';
+import { applyFile, rollBack } from '@reknit/operations/apply';
 import { failureOfChange } from '@reknit/operations/cluster';
 import { describe, expect, test } from 'vitest';
 import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
@@ -49,7 +49,7 @@ describe.each([
       async (fleet) => {
         refuseWrites(fleet, 'it has reached maxmemory');
         await fleet.world.wait(15_000);
-        const result = await fleet.apply(db(fleet, { stop: 'SIGQUIT' }));
+        const result = await fleet.apply(db(fleet, { stop: 'SIGQUIT' }), 'a', ['web']);
         judge(failureOfChange({ kind: 'apply' }, result), `${result.rollout?.steps?.at(-1)?.detail}`);
       },
       { workload: 'postgres', ...options },
@@ -62,6 +62,27 @@ describe.each([
 
   test('fails the change that adds it', () => afterRefusal(true, (failure) => expect(failure).toContain('maxmemory')));
 });
+
+test('a file removes a database, or all components, only with their names confirmed', () =>
+  inFleet(
+    web('v1'),
+    async (fleet) => {
+      const other = { other: web('v1', { ports: [1121, 1122, 1123] }).web! };
+      await expect(fleet.apply(other)).rejects.toThrow(/--confirm web$/);
+      await fleet.apply({ ...web('v1'), ...db(fleet, { hosts: ['c'] }) });
+      await expect(fleet.apply(other, 'a', ['db'])).rejects.toThrow(/--confirm (web,db|db,web)$/);
+      const file = fleet.write('without.yaml', web('v1'));
+      await expect(fleet.run((options) => applyFile(file, { ...options, fleet: false }), 'c')).rejects.toThrow(/--confirm db$/);
+      await fleet.run((options) => applyFile(file, { ...options, dryRun: true }));
+      expect(fleet.warnings.at(-1)).toMatch(/needs {2}--confirm db$/);
+      await fleet.world.apply({ kind: 'lose-hosts', hosts: ['c'] });
+      await fleet.world.wait(60_000);
+      await expect(fleet.apply(web('v1'))).rejects.toThrow(/--confirm db$/);
+      expect(fleet.revisions).toEqual([2, 2, 2]);
+      expect((await fleet.apply(web('v1'), 'a', ['db'])).rollout?.phase).toBe('applied');
+    },
+    { workload: 'postgres' },
+  ));
 
 test('a rollback neither redirects nor ends a backup, and removes no database that has one', () =>
   inFleet(

@@ -42,7 +42,7 @@ test('a database that is removed and comes back by a rollback has not crashed', 
     { ...idle, ...database(1) },
     async (fleet) => {
       const from = fleet.log.length;
-      await fleet.apply(idle);
+      await fleet.apply(idle, 'a', ['db']);
       await fleet.world.wait(3000);
       expect((await fleet.run((options) => rollBack(undefined, options))).rollout?.phase).toBe('applied');
       await fleet.settled();

@@ -83,9 +83,9 @@ export class VirtualFleet {
     return outcome;
   }
 
-  apply(components: Components, on?: Host): Promise<ChangeResult> {
+  apply(components: Components, on?: Host, confirm: readonly string[] = []): Promise<ChangeResult> {
     const file = this.write('next.yaml', components);
-    return this.run((options) => applyFile(file, options), on);
+    return this.run((options) => applyFile(file, { ...options, confirm }), on);
   }
 
   restart(component: string, on: Host = 'a'): Promise<ChangeResult> {

@@ -20,7 +20,7 @@ const EMPTY = { builds: {}, isActive: false, hasData: false, hasMemberData: fals
 const membersNamed = (...names: string[]) => names.map((name) => ({ name, id: name, peerUrls: [] }));
 
 /** Plans for host `a` of a healthy fleet that runs DEPLOYED. */
-function plan(ofA: Partial<HostFacts>, text: string = DEPLOYED, changes: Partial<Situation> = {}) {
+function plan(ofA: Partial<HostFacts>, text: string = DEPLOYED, changes: Partial<Situation> = {}, ofB: Partial<HostFacts> = {}) {
   writeFileSync(join(dir, 'reknit.yaml'), text);
   const folder = readFleetFolder(dir);
   const machines = folder.machines.map((machine) => {
@@ -31,7 +31,7 @@ function plan(ofA: Partial<HostFacts>, text: string = DEPLOYED, changes: Partial
       ...{ builds: { current: BUILD }, otherProgram: undefined, otherUnit: undefined, isPending: false, isLocked: false },
       ...{ isActive: true, hasProcesses: false, hasData: true, hasMemberData: true, isOutlived: false },
       ...{ digests, unedited: new Set(digests.keys()), yaml: DEPLOYED },
-      ...(machine.name === 'a' && ofA),
+      ...(machine.name === 'a' ? ofA : ofB),
     };
     return { ...machine, facts };
   });
@@ -47,6 +47,11 @@ test('a declaration that is not deployed reaches neither a running host nor a ne
   expect(plan({}, `# A comment.\n${draft}`)).toMatchObject({ yaml: undefined, restarts: false, problems: [] });
   expect(plan({}, draft.replace('7401', '7500'))).toMatchObject({ yaml: expect.stringMatching(/7500.*v1/s), restarts: true });
   expect(plan(EMPTY, draft)).toMatchObject({ yaml: expect.stringContaining('v1'), program: 'install', problems: [] });
+});
+
+test('a stopped fleet is not started from a folder that lacks all its components', () => {
+  const stopped = plan({ isActive: false }, SETTINGS, {}, { isActive: false });
+  expect(stopped.problems).toEqual([expect.stringMatching(/lacks the deployed web; .*--confirm web/)]);
 });
 
 test('an emptied host is added only if the cluster does not list it', () => {

@@ -208,7 +208,8 @@ describe.concurrent('a declaration', () => {
     });
     expect((await site.served()).map((each) => each?.settings)).toEqual(['two', 'two']);
 
-    const { steps } = await site.apply({ www: web }, { pages });
+    site.declare({ www: web }, { pages });
+    const { steps } = await site.change(...APPLY, '--confirm', 'web');
     expect(story(steps)).toEqual(['make-room web-2 done', 'make-room web-1 done', 'start www-1 done', 'start www-2 done']);
     site.write('break-v1-www-1');
     process.kill((await site.served())[0]!.pid, 'SIGKILL');

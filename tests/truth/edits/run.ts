@@ -38,6 +38,8 @@ class EditRun {
   title = 'the start';
   readonly #plan: EditPlan;
   readonly #path: string;
+  /** Each removal is meant, and so it is confirmed. */
+  readonly #everDeclared: Set<string> = new Set();
   #named: Change[] = [];
   #refusals: string[] = [];
   #warnings: string[] = [];
@@ -137,7 +139,7 @@ class EditRun {
         if (dryRun) this.#warnings.push(...warnings);
       };
       const result = await this.world
-        .runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun, onPlanned }))
+        .runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun, onPlanned, confirm: [...this.#everDeclared] }))
         .finally(endChecks);
       if ('loop' in result) throw new Error(`the fleet takes no rollout: ${result.loop}`);
       return result;
@@ -184,6 +186,7 @@ class EditRun {
   }
 
   #write(file: File): void {
+    for (const name of Object.keys(file.components ?? {})) this.#everDeclared.add(name);
     writeFileSync(this.#path, JSON.stringify(file));
   }
 

@@ -28,7 +28,7 @@ import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 import { CALLERS_FILE, requireCallersFile } from './callers-file.js';
 
-interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait'> {
+interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait' | 'confirm'> {
   readonly cancel?: boolean;
   readonly yes?: boolean;
   readonly verbose?: boolean;
@@ -36,7 +36,12 @@ interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait'
   readonly forAllFrom?: string;
 }
 
-const REQUEST = v.object({ ...CALLERS_FILE.entries, change: CHANGE, dryRun: v.exactOptional(v.boolean()) });
+const REQUEST = v.object({
+  ...CALLERS_FILE.entries,
+  change: CHANGE,
+  dryRun: v.exactOptional(v.boolean()),
+  confirm: v.exactOptional(v.pipe(v.array(v.string()), v.readonly())),
+});
 type Request = v.InferOutput<typeof REQUEST>;
 type Planned = Parameters<Required<ChangeOptions>['onPlanned']>;
 

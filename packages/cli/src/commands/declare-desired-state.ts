@@ -27,12 +27,16 @@ function addApply(program: ReknitCommand): void {
     )
     .option('-f, --file <file>', 'the file to apply (default: reknit.yaml)')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
+    .option('--confirm <names>', 'remove these databases, or these components if none stays; separate them with commas', (text) =>
+      text.split(','),
+    )
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .option('--verbose', 'print all the last log lines of an instance that fails')
     .rollsOut('the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")', [
       'apply --dry-run',
       'apply',
       'apply -f /etc/reknit/reknit.yaml --fleet',
+      'apply --confirm old-db',
       'apply --cancel',
       'apply -f deploy/reknit.yaml --data /srv/shop --json',
     ])

@@ -6,6 +6,7 @@ import { type Problem, parseReknitFile, type ReknitFile } from '@reknit/host/com
 import { findShift } from '../cluster/databases/assign-names.js';
 import { listedNames } from '../cluster/databases/instance-names.js';
 import { hostCommand } from '../cluster/deploy/fixed-settings.js';
+import { graveRemovals, whyNotStartedFrom } from '../cluster/deploy/removals.js';
 import { formatElapsed } from '../common/format.js';
 import { hostsInText } from '../hosts/request.js';
 import { type PortUse, portUsesIn } from '../machines/port-uses.js';
@@ -128,6 +129,7 @@ export function problemsOf(situation: Situation, machine: InspectedMachine, plan
       `it has data, but is not a member of the cluster; take it out of ${folder.file}, or stop it and move ${folder.data} away to add it anew`,
     plan.restarts && whyNoRestart(situation, machine),
     whyNotThisVersion(situation, machine),
+    plan.yaml !== undefined && whyRemoving(situation, machine, plan.yaml),
     plan.yaml !== undefined && whyShifted(situation, machine, plan.yaml),
     plan.yaml !== undefined && whyNotThisYaml(situation, machine, plan.yaml),
   ].filter((problem) => typeof problem === 'string');
@@ -208,6 +210,15 @@ function whyNotThisYaml(situation: Situation, { name, facts }: InspectedMachine,
   });
   const [field] = Object.entries(fixedIn(before.file)).find(([key, value]) => fixedIn(settings)[key] !== value) ?? [];
   return field && `${file} changes ${field}, which cannot change one host at a time; leave it as ${configDir}/${YAML} has it`;
+}
+
+/** A fleet that is stopped starts with the declaration of the folder. */
+function whyRemoving({ folder, machines }: Situation, { facts }: InspectedMachine, yaml: string): string | undefined {
+  if (facts.yaml === undefined || !facts.hasData || machines.some((each) => each.facts.isActive)) return undefined;
+  const [present, next] = [parseReknitFile(facts.yaml, folder.configDir), parseReknitFile(yaml, folder.configDir)];
+  if (!present.ok || !next.ok) return undefined;
+  const names = graveRemovals({ present: present.file.components, declared: next.file.components, of: 'deployment' });
+  return names.length === 0 ? undefined : whyNotStartedFrom(folder.file, names).join('; ');
 }
 
 /** The host would find that out only at its start, and an older version not at all. */

@@ -136,7 +136,8 @@ export async function applyReadFile(read: NamedFile, deployment: Deployment, opt
       ...(keyspaces.length > 0 && { keyspaces }),
     };
   };
-  const result = await change(hosts, { shares, scope: 'everything', readsLinks: true, prepare }, options);
+  const wanted = { shares, scope: 'everything', readsLinks: true, declared: read.components, prepare } as const;
+  const result = await change(hosts, wanted, options);
   const isApplied = result.rollout === undefined || (!isUnderWay(result.rollout) && !failureOfChange({ kind: 'apply' }, result));
   if (!dryRun && isApplied) await addition?.awaitDatabases();
   return result;

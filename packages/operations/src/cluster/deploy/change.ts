@@ -14,6 +14,7 @@ import { warningsOfDownDependencies } from './down-dependencies.js';
 import { warningsOfFailedJobs } from './failed-jobs.js';
 import { type PlannedRelease, plannedReleases, warningsOfWithdrawn } from './planned-releases.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
+import { graveRemovals, type Removal, unconfirmedRemoval, warningOfRemoval } from './removals.js';
 import { followRollout, type RolloutCallbacks } from './rollout-client.js';
 import { warningsOfMoves, warningsOfRestarts } from './rollout-warnings.js';
 import { warningsOfEarlierJobs } from './undone-job.js';
@@ -22,6 +23,8 @@ export interface ChangeOptions extends RolloutCallbacks {
   readonly by: string;
   readonly data?: string;
   readonly dryRun?: boolean;
+  /** The names of the databases that a file may remove, or of all components. */
+  readonly confirm?: readonly string[];
   /** Changes all hosts in one revision, or throws `NoCommonRollout`. */
   readonly fleet?: boolean;
   /** With `false` it returns as soon as the rollout has begun. */
@@ -49,20 +52,23 @@ export type ChangeResult = ChangePlan & Pick<Answer, 'hosts' | 'behind'> & { rea
 
 interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>, 'kind' | 'by' | 'dryRun'> {
   readonly warnings?: readonly string[];
+  /** The components of a file, for all hosts. A rollback has none, and needs no confirmation. */
+  readonly declared?: Removal['declared'];
   /** Makes the changes that no rollout undoes. It runs once every host has accepted its share. */
   readonly prepare?: () => Promise<Pick<ChangePlan, 'keyspaces' | 'store' | 'addedStore'>>;
 }
 
 export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOptions): Promise<ChangeResult> {
   const { dataDir, ask } = hosts;
-  const { warnings = [], prepare, ...request } = wanted;
+  const { warnings = [], declared, prepare, ...request } = wanted;
   const { by, dryRun = false } = options;
   const preview = await ask({ ...request, kind: 'apply', by, dryRun: true });
   if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0))
     refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
+  const ofRemovals = declared === undefined ? [] : await checkRemovals(hosts, { preview, declared }, options);
   const releases = plannedReleases(hosts, preview);
   const ofJobs = wanted.readsLinks ? warningsOfEarlierJobs(dataDir, preview) : [];
-  const risks = [...warningsOf(dataDir, preview), ...warnings, ...ofJobs, ...warningsOfWithdrawn(releases)];
+  const risks = [...warningsOf(dataDir, preview), ...warnings, ...ofRemovals, ...ofJobs, ...warningsOfWithdrawn(releases)];
   const prepared = { ...(await prepare?.()), ...(releases.length > 0 && { releases }) };
   const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, dryRun });
   const { revision, changes, rollout, subjects, shares } = begun;
@@ -79,6 +85,21 @@ export async function follow({ dataDir, ask }: Hosts, begun: Answer, options: Ch
   const ended = await followRollout(dataDir, rollout, options);
   // Hosts may have gone or come back meanwhile. The outcome stands even if nobody can say which.
   return { ...result, rollout: ended, behind: (await ask({ kind: 'read' }).catch(() => begun)).behind };
+}
+
+/** @returns the warning of a dry run @throws OperationError if a removal lacks its confirmation */
+async function checkRemovals(
+  { ask, isFleet, own }: Hosts,
+  { preview, declared }: { readonly preview: Answer } & Pick<Removal, 'declared'>,
+  { confirm = [], dryRun }: ChangeOptions,
+): Promise<readonly string[]> {
+  // The plan does not show what a host that is away will remove when it returns.
+  if (preview.behind.length === 0 && preview.changes.every(({ kind }) => kind !== 'removed')) return [];
+  const present = componentsIn((await ask({ kind: 'read' })).shares);
+  const names = graveRemovals({ present, declared, of: isFleet || own === '' ? 'deployment' : 'host' });
+  if (names.every((name) => confirm.includes(name))) return [];
+  if (dryRun !== true) throw unconfirmedRemoval(names);
+  return [warningOfRemoval(names)];
 }
 
 /** @throws OperationError if a database would lose writes */

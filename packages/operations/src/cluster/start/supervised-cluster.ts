@@ -49,6 +49,7 @@ import { type ClusterAccess, connectTo } from '../store/connections.js';
 import { refuseSplit, requireEtcdFiles } from '../store/existing-etcd.js';
 import { type MemberView, readMembers } from '../store/members.js';
 import { checkRunningAgent } from './check-running-agent.js';
+import { withRunningDatabases } from './keep-running.js';
 import { layoutToStart } from './layout-to-start.js';
 import { livingNodes, requireFreeForNodes, startsOn, unremovedNodes } from './own-nodes.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
@@ -159,7 +160,8 @@ export class SupervisedCluster {
     const isNew = stored === undefined;
     const hasAgent = !isNew && (await isAgentRunning(dataDir));
     const layout = layoutToStart(dataDir, { stored, planned, hasAgent, ...given }, runtime.processes, watcher.onNote);
-    const settings = { ...given, tls: given.tls ?? rememberedTls(dataDir, layout) };
+    const declared = withRunningDatabases({ dataDir, hasAgent }, given, watcher.onNote);
+    const settings = { ...declared, tls: given.tls ?? rememberedTls(dataDir, layout) };
     const movesToTls = !isNew && stored.nodes.length > 0 && isSecure(layout) && !isSecure(stored);
     if (movesToTls && (hasAgent || isAnyLeft(dataDir, runtime))) throw stillPlain(dataDir);
     let obstacles = {};

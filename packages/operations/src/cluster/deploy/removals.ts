@@ -1,0 +1,37 @@
+// A file that lacks a database, or all that runs, is more often the wrong file than a decision. So each such name has to be confirmed.
+import { isFront, type ProcessComponent } from '@reknit/drivers';
+import { invalidError, type OperationError } from '../../common/operation-error.js';
+
+type Components = readonly ProcessComponent[];
+
+export interface Removal {
+  readonly present: Components;
+  readonly declared: Components;
+  /** With `host`, the other declared components may run elsewhere already, so only an empty file removes all. */
+  readonly of: 'deployment' | 'host';
+}
+
+/** Returns the names of the removed databases, or all names if no component stays. */
+export function graveRemovals({ present, declared, of }: Removal): readonly string[] {
+  // A proxy goes with its component, and what others have started is not stopped.
+  const own = present.filter((each) => !isFront(each) && (each.observe ?? each.policy.isOwned) === undefined);
+  const isDeclared = ({ name }: ProcessComponent): boolean => declared.some((each) => each.name === name);
+  const staysAny = of === 'host' ? declared.length > 0 : present.some(isDeclared);
+  return own.filter((each) => !isDeclared(each) && (!staysAny || each.replication !== undefined)).map(({ name }) => name);
+}
+
+/** @param names all that need a confirmation, also those that have one */
+export const unconfirmedRemoval = (names: readonly string[]): OperationError =>
+  invalidError(
+    `nothing was changed, because the file lacks ${names.join(', ')}, which would be stopped and removed`,
+    `apply the right file, or add  --confirm ${names.join(',')}`,
+  );
+
+export const warningOfRemoval = (names: readonly string[]): string =>
+  `warning: removing ${names.join(', ')} needs  --confirm ${names.join(',')}`;
+
+/** Returns the cause and the cure for a command that would start from such a file, and has no `--confirm`. */
+export const whyNotStartedFrom = (file: string, names: readonly string[]): readonly [cause: string, cure: string] => [
+  `${file} lacks the deployed ${names.join(', ')}`,
+  `start with the file that was deployed; only  reknit apply --confirm ${names.join(',')}  removes that`,
+];

@@ -1,0 +1,27 @@
+// A new agent stops the programs that its file lacks. For a database, or for all programs, that takes a confirmed `apply`.
+import { invalidError } from '../../common/operation-error.js';
+import { type AgentSettings, configuredComponents } from '../agent/agent-config.js';
+import { graveRemovals, whyNotStartedFrom } from '../deploy/removals.js';
+import { hasRunningPrograms } from '../deployment/left-running.js';
+
+interface Start extends Pick<AgentSettings, 'components'> {
+  readonly file?: string | undefined;
+  readonly onOtherComponents?: string | undefined;
+}
+
+/** A unit must start in any case, so it gets the deployed components. @throws OperationError for a person */
+export function withRunningDatabases<Settings extends Start>(
+  { dataDir, hasAgent }: { readonly dataDir: string; readonly hasAgent: boolean },
+  given: Settings,
+  tell: (text: string) => void,
+): Settings {
+  const { file, components: declared = [], onOtherComponents } = given;
+  if (hasAgent || file === undefined) return given;
+  const present = configuredComponents(dataDir);
+  const names = graveRemovals({ present, declared, of: 'host' });
+  if (names.length === 0 || !hasRunningPrograms(dataDir)) return given;
+  const [cause, cure] = whyNotStartedFrom(file, names);
+  if (onOtherComponents !== 'attach') throw invalidError(cause, cure);
+  tell(`warning: ${cause}, so the components stay as they are; change them with  reknit apply -f FILE`);
+  return { ...given, components: present };
+}

@@ -1,0 +1,28 @@
+// A file that lacks a running database stops it only through a confirmed `apply`.
+import { expect, test } from 'vitest';
+import { freePortBlock } from '../support/ports.js';
+import { OPEN_REDIS } from '../support/redis-choices.js';
+import { expectFailure, useBench } from '../support/reknit-command.js';
+
+const QUICK = { verify: [{ soak: '100ms' }] };
+
+test('neither a new agent nor apply removes a database without its name', async () => {
+  const bench = useBench();
+  const idle = { command: ['sleep', '1000'], ...QUICK };
+  const cache = { ...OPEN_REDIS, data: 'var/cache', ports: await freePortBlock(), ...QUICK };
+  bench.write('reknit.yaml', { components: { idle, cache } });
+  bench.write('without.yaml', { components: { idle } });
+  const servers = (): readonly unknown[] => bench.status().instances.flatMap(({ name, pid }) => (name === 'cache-1' ? pid : []));
+  const up = bench.start('up', '-f', 'reknit.yaml');
+  await up.said(/Ctrl-C/);
+  const before = servers();
+  await up.kill();
+  process.kill(bench.agent(), 'SIGKILL');
+
+  expectFailure(await bench.command('up', '-d', '-f', 'without.yaml'), 2, 'lacks the deployed cache');
+  expect(await bench.command('up', '-d', '-f', 'reknit.yaml')).toMatchObject({ code: 0 });
+  expectFailure(await bench.command('apply', '-f', 'without.yaml'), 2, '--confirm cache');
+  expect([before.length, servers()]).toEqual([1, before]);
+  expect(await bench.command('apply', '-f', 'without.yaml', '--confirm', 'cache')).toMatchObject({ code: 0 });
+  expect(servers()).toEqual([]);
+});
