@@ -25,6 +25,8 @@ export interface ReplicatedInstance<Settings> {
    * @throws with cause and cure
    */
   readonly launch: () => Launch['options'];
+  /** The same for its next process, which a rollout may have declared differently. */
+  readonly nextLaunch?: () => Launch['options'];
 }
 
 export interface DatabaseDriver<Settings> extends BackedUpDriver {

@@ -138,6 +138,7 @@ export class ReplicationDrivers {
       hasSentinel: sentinelPort !== undefined,
       settings: declared.target?.settings,
       launch: () => prepareLaunch(declared).options,
+      nextLaunch: () => prepareLaunch(this.#processes().declarationOf(subject, 'next').instance).options,
     };
     const opened = { declaration, instance, driver: kind.replication.open(instance) };
     this.#open.set(subject, opened);

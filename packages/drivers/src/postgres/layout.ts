@@ -121,7 +121,10 @@ export class Layout {
   }
 
   #authorOf(path: string): number | undefined {
-    return [this.data, this.own, this.staging].includes(dirname(resolve(path))) ? undefined : this.ids?.uid;
+    if ([this.data, this.own, this.staging].includes(dirname(resolve(path)))) return undefined;
+    // Stopped data are observed before they go to a new user, who may not read them yet.
+    const awaitsUser = resolve(path).startsWith(`${this.data}/`) && (statOf(this.own)?.uid ?? this.uid) !== this.uid;
+    return awaitsUser ? undefined : this.ids?.uid;
   }
 
   /** Replaces a file atomically and durably. An unchanged file is left alone, which also works on a full disk. */

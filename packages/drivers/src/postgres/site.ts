@@ -11,6 +11,7 @@ import { majorOf, removeStaleLock, requireStopped } from './data-directory.js';
 import type { PostgresSettings } from './fields.js';
 import { Layout } from './layout.js';
 import { passwordOf, REPLICATION_USER, SUPERUSER, type User } from './names.js';
+import { handOverData } from './ownership.js';
 import { endLeftovers, findBinaries, Tools } from './tools.js';
 
 export class Site {
@@ -20,6 +21,7 @@ export class Site {
   /** Its driver was closed, so a call that is still under way has an outdated declaration. */
   isClosed = false;
   readonly #bin: string | undefined;
+  #handingOver: Promise<void> | undefined;
 
   constructor(instance: ReplicatedInstance<PostgresSettings>) {
     const { data, bin } = instance.settings;
@@ -40,10 +42,25 @@ export class Site {
     return new Tools(findBinaries(this.#bin, major === 'any' ? undefined : major, this.layout.ids), this.layout, call);
   }
 
+  /** Gives stopped data to the declared user, if that has changed. That may outlast a call, and ends with this declaration. */
+  handOver(): Promise<void> {
+    const isClosed = (): boolean => this.isClosed;
+    const signal = {
+      get aborted(): boolean {
+        return isClosed();
+      },
+    };
+    this.#handingOver ??= handOverData(this.layout, this.instance.settings.backup, signal).finally(() => {
+      this.#handingOver = undefined;
+    });
+    return this.#handingOver;
+  }
+
   /** It comes before all work on stopped data. Afterwards no other process uses them. */
   async claim(): Promise<void> {
     const { layout } = this;
     requireAccess(layout, this.instance.launch());
+    await this.handOver();
     layout.requireOwner();
     await endLeftovers(layout);
     requireStopped(layout);

@@ -52,6 +52,7 @@ export async function readWalEnd(job: Job, { lineage, from, segmentBytes }: Read
  */
 export async function scanFiles(site: Site, call: Call): Promise<FileScan> {
   const { layout } = site;
+  await site.handOver();
   // The result of a clone or a rewind may still have to fetch its WAL.
   if (fs.existsSync(layout.inData('backup_label'))) return {};
   const control = await readControlIfIntact(site.tools(call), layout.data);

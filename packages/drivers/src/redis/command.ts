@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import type { Launch } from '../process/launch.js';
 import { CONFIGURATION_FILE } from './data-directory.js';
+import { requireUsableData } from './ownership.js';
 import { NO_UPSTREAM, type RedisSettings } from './settings.js';
 
 const SERVERS = ['redis-server', 'valkey-server'] as const;
@@ -14,7 +15,8 @@ export const replicaCommand = ({ bin, data }: RedisSettings, directory: string):
   ...['--replicaof', ...NO_UPSTREAM, '--replica-read-only', 'yes', '--replica-priority', '0'],
 ];
 
-export function requireRunnable({ bin }: RedisSettings, { cwd, env }: Launch['options']): void {
+export function requireRunnable({ bin, data }: RedisSettings, { cwd, env, ids }: Launch['options']): void {
+  requireUsableData(resolve(cwd, data), ids);
   const places = bin === undefined ? placesOf(env.PATH ?? process.env.PATH) : [resolve(cwd, bin)];
   if (findServer(places) !== undefined) return;
   const where = bin === undefined ? 'the PATH' : places[0];

@@ -6,13 +6,14 @@ import { hasHomeFile, isCopiedAlone } from '../kinds/backup-histories.js';
 import { DataVolume } from '../kinds/data-volume.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { expireTail } from '../kinds/saved-tail.js';
-import { entriesWith } from '../kinds/scratch-disk.js';
+import { entriesWith, scratchOf } from '../kinds/scratch-disk.js';
 import { checkIncrements, isBaseDamaged } from './check-files.js';
 import { replicaCommand } from './command.js';
 import { DataDirectory, OLD } from './data-directory.js';
 import { expireFilesAside, keepFilesAside } from './files-aside.js';
 import { LoadedData } from './loaded-data.js';
 import type { Info } from './observation.js';
+import { handOverData } from './ownership.js';
 import { PositionKeeper } from './position-keeper.js';
 import { mayTrimLog, type Persistence, persistenceOf, type RedisSettings } from './settings.js';
 import { listStored, saveTail, TAIL_FILE } from './stored-files.js';
@@ -62,7 +63,14 @@ export class InstanceData {
       await this.directory.noteHome(launch().ids);
   }
 
-  async scan(): Promise<FileScan> {
+  /** Gives stopped data to the declared user, if that has changed. */
+  handOver({ signal }: Call): Promise<void> {
+    const { path: data } = this.directory;
+    return handOverData({ data, scratch: scratchOf(this.#instance, data) }, this.#instance.launch().ids, signal);
+  }
+
+  async scan(call: Call): Promise<FileScan> {
+    await this.handOver(call);
     const launch = this.#instance.launch();
     const [server = ''] = replicaCommand(this.#instance.settings, launch.cwd);
     const files = await listStored(this.directory, this.#persistence);

@@ -1,5 +1,5 @@
 // Compares REDIS_PASSWORD with the password of a running server, and sets it without a restart. Redis does not replicate it.
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import type { Call } from '@reknit/recovery';
 import type { Account, ComparedPasswords, DeclaredPassword, ServerPasswords } from '../kinds/declared-passwords.js';
@@ -22,6 +22,10 @@ export function requirePassword(self: Endpoint, password: string): string {
     `other machines can reach ${textOfEndpoint(self)}, so it needs a password; put ${PASSWORD_VARIABLE} into an  envFile: , and remove an empty one from  env:`,
   );
 }
+
+/** Replicas restart before their primary, so all instances use the password of the next start, from the env file as it is now. */
+export const replicationPassword = ({ self, launch, nextLaunch }: ReplicatedInstance<RedisSettings>): string =>
+  requirePassword(self, (attempt(() => nextLaunch?.()) ?? launch()).env[PASSWORD_VARIABLE] ?? '');
 
 interface Server {
   readonly connection: Connection;
@@ -51,8 +55,10 @@ export class Passwords implements ServerPasswords {
 
   set(declared: readonly DeclaredPassword[], call: Call): Promise<void> {
     return this.#server.calls.within(CALL_MS_MAX, call, async (changes) => {
-      await this.#server.settings();
+      const { requirepass: inForce = '' } = await this.#server.settings();
       const password = requirePassword(this.#instance.self, declared[0]!.password);
+      if (password === '' && inForce !== '')
+        throw new Error(`that would remove its password: set ${PASSWORD_VARIABLE}, or apply  env: { ${PASSWORD_VARIABLE}: "" }`);
       const users = (await this.#server.connection.send(['ACL', 'USERS'])) as readonly string[];
       await changes.send(...changeReplicaLogins(users, password), ['CONFIG', 'SET', 'requirepass', password]);
       await this.#record(password, changes);

@@ -48,7 +48,7 @@ import {
   upstreamOf,
 } from './observation.js';
 import { serversIn } from './other-server.js';
-import { Passwords, requirePassword } from './passwords.js';
+import { Passwords, replicationPassword, requirePassword } from './passwords.js';
 import { planReload, planUpgrade } from './reload.js';
 import { admitReplicas, loginOfReplica } from './replica-logins.js';
 import { configurationOf, NO_UPSTREAM, PASSWORD_VARIABLE, passwordIn, persistenceOf, type RedisSettings } from './settings.js';
@@ -118,7 +118,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   }
 
   scan(call: Call): Promise<FileScan> {
-    return this.#calls.within(COPY_MS_MAX, call, () => this.#data.scan());
+    return this.#calls.within(COPY_MS_MAX, call, () => this.#data.scan(call));
   }
 
   volume(isRunning: boolean): Volume | undefined {
@@ -136,7 +136,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       if (info === undefined) await this.#refuseOtherServer();
       if (info === undefined && !(await directory.hasFiles()))
         throw new Error(`its server has not started yet; if that lasts, see  reknit why ${this.#instance.self.subject}`);
-      if (info === undefined) await changes.write(() => this.#prepareFiles());
+      if (info === undefined) await changes.write(() => this.#data.handOver(call).then(() => this.#prepareFiles()));
       const label = { dataset: randomUUID(), labelledIn: info?.run_id };
       await changes.write(() => directory.writeLabel(label, this.#instance.launch().ids));
     });
@@ -145,6 +145,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
   prepareStart(call: Call): Promise<void> {
     return this.#whileStopped(call, async () => {
       if (this.#instance.peers.length === 1) await this.#directory.requireOwnLinks();
+      await this.#data.handOver(call);
       await this.#data.trimTornEnd(call);
       await this.#prepareFiles();
       await this.#data.noteStart();
@@ -193,7 +194,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
       if (!isRepeated) await changes.write(() => this.#data.saveBeforeFollowing(call));
       await changes.write(async () => await this.#data.positions?.expectSource(info, dataset, call.clearance?.source));
-      const login = loginOfReplica(dataset, this.#password(), call);
+      const login = loginOfReplica(dataset, replicationPassword(this.#instance), call);
       if (isRepeated && isStreaming(info)) return 'ok';
       await changes.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
       const disconnect = isRepeated ? [] : (this.#strays?.atNewPrimary() ?? []);
@@ -221,7 +222,6 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     });
   }
 
-  /** The user gets the password of the env file as it is now, so that replicas can be restarted with a new one first. */
   setReplicas(_replicas: ReplicaSet, call: Call): Promise<void> {
     return this.#calls.within(CHANGE_MS_MAX, call, async (changes) => {
       const info = await this.#ownInfo();
@@ -230,7 +230,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
         this.#server.send(['ACL', 'USERS']) as Promise<string[]>,
       ]);
       const server = { dataset, users, isNewPrimary: !isPrimary(info), isPersistent: this.#data.positions !== undefined };
-      await changes.send(...admitReplicas({ password: this.#password(), ...server }, call));
+      await changes.send(...admitReplicas({ password: replicationPassword(this.#instance), ...server }, call));
     });
   }
 
