@@ -325,8 +325,9 @@ function addPause(program: ReknitCommand): void {
       'Ends a pause or a maintenance early, for one target or for all. Naming an instance also allows it to move away from a lost host that was paused.',
     )
     .argument('[target]', 'for example n2, web-1 or web (default: every pause)')
+    .option('--accept-loss', 'start the instance on another host without the files that it keeps on its lost one')
     .queries('pauses')
-    .examples('resume', 'resume n2')
+    .examples('resume', 'resume n2', 'resume db-1 --accept-loss')
     .routes({ fleet: true })
     .runs(async (target, options) => (await import('./commands/restraints.js')).resume(target, options));
 }

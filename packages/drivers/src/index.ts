@@ -5,6 +5,7 @@ export { containerWarnings, dockerSocketWarnings } from './docker-run/warnings.j
 export { connectToEtcd, type ExistingEtcd, explainRefusal, readPassword } from './etcd/etcd-access.js';
 export { createExistingEtcdClient, type ExistingEtcdClient, levelIn } from './etcd/existing-etcd.js';
 export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
+export { inspectProgram, isJudgedByFiles } from './examine/inspect-program.js';
 export { timeOfLine } from './examine/line-time.js';
 export { isLinear } from './expressions/is-linear.js';
 export { guardedFs } from './files/guarded-fs.js';

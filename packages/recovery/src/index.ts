@@ -125,6 +125,7 @@ export type {
   HasQuorum,
   HookOutcome,
   Inspects,
+  OpenFiles,
   Probe,
   ProcessEnd,
   Relocates,
@@ -166,6 +167,7 @@ export { FRESH_MS } from './model/freshness.js';
 export type { DeployedRelease } from './model/incident.js';
 export * from './model/incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './model/incident-id.js';
+export { type KeptFiles, keepsHost, sayKeptFiles } from './model/kept-files.js';
 export type { MeasuredAnswer, MeasuredError, Measures } from './model/measures.js';
 export { compareProgress, decodeIncident, encodeIncident, further, isIncident } from './model/merge-incidents.js';
 export type { OwnerReport, OwnerState } from './model/owner.js';

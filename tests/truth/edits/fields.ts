@@ -91,6 +91,7 @@ export const OF_PROGRAM: Values = {
   reload: [...COMMANDS, { signal: 'SIGWINCH' }],
   restart: ['always', 'on-failure'],
   state: ['volatile'],
+  files: ['shared', 'disposable'],
   whenCutOff: ['stop', 'run'],
   'recover.dependsOn': [['db'], ['web', 'store'], ['orders'], ['db-proxy']],
   detect: [

@@ -1,7 +1,8 @@
 // `reknit pause`, `resume` and `mode`: how much the engine may do, of one component or of everything. A pause always has an end:
 // one that is forgotten must not leave a cluster unhealed for good.
+import { setTimeout } from 'node:timers/promises';
 import { type AgentConnection, type AgentStatus, type ModeSetting, originIn, type PauseScope } from '@reknit/host/agent';
-import { changeRestraints, readAgentConfig, siteOf } from '@reknit/operations/cluster';
+import { askAgent, type ChangedRestraints, changeRestraints, readAgentConfig, siteOf } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
@@ -12,8 +13,12 @@ import { userName } from '../user-name.js';
 
 export const MODES = ['observe', 'passive', 'active', 'maintenance', 'declared'] as const;
 
+/** Together these outlast an election in the store. */
+const APPROVAL_LOOKS_MAX = 60;
+const APPROVAL_LOOK_EVERY_MS = 250;
+
 /** `for` is a duration in milliseconds. */
-type Flags = QueryOptions & { readonly for?: number; readonly fleet?: boolean };
+type Flags = QueryOptions & { readonly for?: number; readonly fleet?: boolean; readonly acceptLoss?: boolean };
 type Change<Answer> = (agent: AgentConnection, scope: PauseScope) => Promise<Answer>;
 type InForce = Pick<AgentStatus, 'pauses'> | Pick<AgentStatus, 'modes'>;
 
@@ -46,8 +51,12 @@ export async function pause(target: string | undefined, flags: Flags): Promise<n
 }
 
 export async function resume(target: string | undefined, flags: Flags): Promise<number> {
-  const { answer: pauses, shortfall, status } = await restrain('lift', target, flags, (agent, scope) => agent.resume(scope));
-  const obstacle = whyNotResumed(status);
+  const { acceptLoss } = flags;
+  if (acceptLoss && target === undefined)
+    throw invalidError('--accept-loss needs the instance that is to move', 'name it, as in  reknit resume db-1 --accept-loss');
+  const lifted = await restrain('lift', target, flags, (agent, scope) => agent.resume({ ...scope, acceptLoss }));
+  const { answer: pauses, shortfall, status } = lifted;
+  const obstacle = whyNotResumed(status) ?? (await whyLeftWithFiles(lifted, flags));
   const isObserving = status.modes.some(({ mode }) => mode === 'observe' || mode === 'passive');
   const host = flags.host ?? fleetOf(flags)?.host;
   const here = host === undefined ? '' : ` on host ${host}`;
@@ -57,6 +66,28 @@ export async function resume(target: string | undefined, flags: Flags): Promise<
   const isOneOfMany = host !== undefined && flags.fleet !== true && originIn(process.env) === undefined;
   const others = isOneOfMany ? ` Other hosts keep their pauses; to end those, ${howToReachOthers(flags)}.` : '';
   return show({ pauses }, `${none}${others}`, flags, obstacle ?? shortfall);
+}
+
+/** Waits until the store has the approval, because the agent only writes it in its next round. */
+async function whyLeftWithFiles({ status, subjects }: ChangedRestraints<unknown>, flags: Flags): Promise<string | undefined> {
+  const heldIn = (now: AgentStatus): AgentStatus['subjects'] =>
+    now.subjects.filter(
+      ({ subject, coded }) => subjects.includes(subject) && coded?.heldBy?.some(({ code }) => code === 'restraint.keeps-files'),
+    );
+  let held = heldIn(status);
+  for (let looks = 0; flags.acceptLoss && held.length > 0 && looks < APPROVAL_LOOKS_MAX; looks++) {
+    await setTimeout(APPROVAL_LOOK_EVERY_MS);
+    held = heldIn(await askAgent(flags.remote ?? flags.endpoints, undefined, (agent) => agent.status()));
+  }
+  for (const { subject } of heldIn(status).filter(({ subject }) => held.every((each) => each.subject !== subject)))
+    terminalFor(flags).line(
+      `  ${subject} may now start on another host, without its files. Follow it with  reknit why ${subject}`,
+    );
+  const [first] = held;
+  if (first === undefined) return undefined;
+  return flags.acceptLoss
+    ? `the store has not recorded the approval for ${first.subject} yet; see  reknit status`
+    : `${first.subject}: ${first.heldBy?.join('; ')}`;
 }
 
 export async function mode(name: ModeSetting['mode'], target: string | undefined, flags: Flags): Promise<number> {

@@ -23,7 +23,15 @@ import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines, databaseBackupLines } from '../output/backup-status.js';
-import { type InstanceRow, instanceRows, instanceTable, roleTable, subjectLines, withUsage } from '../output/components.js';
+import {
+  type InstanceRow,
+  instanceRows,
+  instanceTable,
+  roleTable,
+  stayLines,
+  subjectLines,
+  withUsage,
+} from '../output/components.js';
 import { conditionLines } from '../output/conditions.js';
 import { jsonDocument } from '../output/json.js';
 import { releaseLines } from '../output/releases.js';
@@ -214,6 +222,7 @@ const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const { paint } = terminal;
   for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject, agent!)) terminal.line(line);
+  for (const line of (agent?.subjects ?? []).flatMap((each) => stayLines(paint, each))) terminal.line(line);
   for (const each of agent === undefined ? [] : distinctIncidents(agent))
     terminal.line(
       `  ${paint.yellow(isPlannedChange(each) ? 'change' : 'open')}  ${each.subject}  ${each.phase.kind}  ${each.id}`,

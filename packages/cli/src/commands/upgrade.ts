@@ -6,6 +6,7 @@ import { findCluster, unsafeSettingsIn } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import {
   checkMachine,
+  describeStayingInstances,
   finishUpgrade,
   type Host,
   hasMembers,
@@ -18,7 +19,7 @@ import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
-import { stepPrinter, succeed, terminalFor } from '../output/terminal.js';
+import { createTerminal, stepPrinter, succeed, terminalFor } from '../output/terminal.js';
 import { ownVersion } from '../version.js';
 
 export const isAnythingToUpgrade = async (): Promise<boolean> => singleMachine() !== undefined || (await hasMembers());
@@ -37,9 +38,18 @@ export async function upgrade({ run, yes, ...flags }: UpgradeFlags): Promise<num
   };
   const options = { ...flags, release: ownVersion(), changeHost, beforeHost, onStep: stepPrinter(terminal) };
   const machine = run === undefined && flags.back !== true && flags.endpoints === undefined ? singleMachine() : undefined;
+  const told = new Set<string>();
+  // Another host reports the files of its instances only once it has been upgraded.
+  const tellOfStaying = async (): Promise<void> => {
+    const sentences = flags.back === true ? [] : await describeStayingInstances(flags.endpoints).catch(() => []);
+    for (const text of sentences.filter((each) => !told.has(each))) createTerminal(process.stderr).line(`  note: ${text}`);
+    for (const text of sentences) told.add(text);
+  };
+  await tellOfStaying();
   const rolled = await (machine === undefined ? rollUpgrade(options) : upgradeMachine(machine, options)).finally(
     terminal.endProgress,
   );
+  await tellOfStaying();
   const unsafe = flags.back === true ? [] : unsafeSettingsIn(machine ?? findCluster(flags.endpoints).dataDir);
   for (const { text } of unsafe) terminal.line(`  ${terminal.paint.red('unsafe')}  ${text}`);
   if (flags.json === true) jsonDocument<'upgrade-steps'>({ format: 1, ...rolled, ...(unsafe.length > 0 && { unsafe }) });

@@ -1,4 +1,5 @@
 // The tables of components: their declarations, and the state of their instances.
+
 import { fillIn } from '@reknit/config';
 import { type ProcessComponent, subjectsOf, type Usage, usageByPid } from '@reknit/drivers';
 import type { AgentStatus } from '@reknit/host/agent';
@@ -7,8 +8,10 @@ import {
   describeRole,
   type HealthCondition,
   type InstanceRole,
+  keepsHost,
   type Standing,
   type SubjectStatus,
+  sayKeptFiles,
   standingIn,
   standingOf,
 } from '@reknit/recovery';
@@ -139,6 +142,12 @@ export function subjectLines(paint: Paint, status: SubjectStatus, agent: AgentSt
   // An older agent begins with the state's own name.
   const text = summary.replace(new RegExp(`^(?:${standingOf(status)}|${state})(?:: |, )`), '');
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
+}
+
+/** Names an instance that may be expected to move, and does not. One that is declared to stay needs no mention. */
+export function stayLines(paint: Paint, { subject, files, isMovable, heldBy }: SubjectStatus): readonly string[] {
+  if (!isMovable || !keepsHost(files) || files.kind === 'declared' || heldBy !== undefined) return [];
+  return [`  ${paint.dim('stays')}  ${subject}  ${sayKeptFiles(subject, files).text}`];
 }
 
 /** Lists the instances of all databases, on all hosts. The only instance of a single machine has no role worth a row. */

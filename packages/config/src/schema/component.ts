@@ -105,6 +105,10 @@ const fields = map(
       'The time limit for starting.',
     ),
     state: field(oneOf(['volatile']), 'It keeps its data in memory only, so plans say that a restart loses them.'),
+    files: field(
+      oneOf(['local', 'shared', 'disposable']),
+      'With `local` an instance stays on its host, and with `shared` or `disposable` it may move. By default it stays once it is seen to write files there.',
+    ),
     stop: field(stop, 'The signal that stops it, or a map.', { default: {} }),
     log: field(log, 'The file for its output, or a map.', { default: {} }),
     config: field(
@@ -163,6 +167,7 @@ const gathered = convert(fields, (values, given, scope) => {
     oncePerFleet,
     start,
     state,
+    files,
     hosts = [],
     whenCutOff = 'stop',
     recover,
@@ -174,7 +179,7 @@ const gathered = convert(fields, (values, given, scope) => {
   const isOwned = (rest.unit ?? rest.container) === undefined ? undefined : (true as const);
   const policy: Policy = {
     ...recover.policy,
-    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, oncePerFleet, state, isOwned }),
+    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, oncePerFleet, state, files, isOwned }),
     ...(hosts.length === 0 ? {} : { hosts, whenCutOff }),
   };
   const runs: readonly DeclaredCommand[] = recover.runs;
@@ -193,6 +198,7 @@ function storedComponent(): stored.Form {
     oncePerFleet,
     start,
     state,
+    files,
     hosts,
     whenCutOff,
     recover: _,
@@ -205,7 +211,7 @@ function storedComponent(): stored.Form {
     instances: stored.whole(0),
     hooks: v.optional(stored.record(hook.stored!)),
     runs: v.optional(stored.list(hook.stored!)),
-    policy: stored.changing({ restart, oneShot, oncePerFleet, state, hosts, whenCutOff })(recover.stored),
+    policy: stored.changing({ restart, oneShot, oncePerFleet, state, files, hosts, whenCutOff })(recover.stored),
   };
   for (const name of ALWAYS_STORED) all[name] = v.nonOptional(all[name]!, 'is missing');
   return stored.object(all);

@@ -9,6 +9,7 @@ import {
   type ExaminationRequest,
   type Instruments,
   type Measures,
+  type OpenFiles,
   type RootCause,
   type SubjectNotice,
   steadyStamp,
@@ -30,6 +31,7 @@ import {
   stillHolds,
 } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
+import { containerClientIn } from '../docker-run/command.js';
 import type { Logs } from '../process/logs.js';
 import type { ManagedInstance } from '../process/managed-instance.js';
 import { isLiving, machineBoot, readText } from '../process/proc-table.js';
@@ -39,12 +41,14 @@ import { componentBehind } from '../proxy/proxy-component.js';
 import { machineId, reachedAt } from './addresses.js';
 import { FactCollection } from './collect-facts.js';
 import { containerTraffic } from './container-addresses.js';
-import { declaredAddresses } from './declared.js';
+import { declaredAddresses, declaredPaths } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
 import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { DiskTrends } from './disk-trends.js';
 import { recordingOf, secretsIn } from './finding-secrets.js';
+import { isJudgedByFiles } from './inspect-program.js';
 import { type Mount, readMounts } from './mounts.js';
+import { readOpenFiles } from './open-files.js';
 import { lookAtPolls } from './polls.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -180,6 +184,20 @@ export class Examiner {
     await (this.#turn = this.#turn.then(() => nextTurn()));
     const { outgoing } = ownSockets(sockets, descriptorsOf(pids()));
     return outgoing.map(({ remote, localPort }) => ({ address: onMachine(remote, machineId()), port: localPort }));
+  }
+
+  openFiles(subject: string): Promise<OpenFiles> | undefined {
+    const managed = this.#options.bySubject.get(subject);
+    if (managed === undefined || !isJudgedByFiles(managed.changes.component)) return undefined;
+    const { instance } = managed;
+    const { pids, logFile } = this.#viewOf(subject);
+    const leader = this.#options.processOf(subject);
+    const contained = leader && this.#options.trees?.containers.pidsOf(subject, leader);
+    // The client of a container engine has no files of the container open.
+    const hidesContainer = containerClientIn([instance.command, ...instance.args]) !== undefined && !contained?.length;
+    return readOpenFiles({ pids: pids(), declared: [instance.cwd, ...declaredPaths(managed)], logFile }).then((found) =>
+      hidesContainer ? { ...found, isComplete: false } : found,
+    );
   }
 
   async examine(subject: string, request: ExaminationRequest): Promise<Examination> {

@@ -10,6 +10,7 @@ export interface Mount {
   readonly path: string;
   /** All mounts of one file system have the same. */
   readonly device?: string | undefined;
+  readonly type?: string;
   readonly isReadOnly: boolean;
   readonly lane: Lane;
   /** In another process's table, that process's root directory. */
@@ -36,7 +37,7 @@ export function readMounts(pid?: number): readonly Mount[] {
     const path = point?.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
     const isReadOnly = `${options},${superOptions}`.split(',').some((option) => option === 'ro' || option === 'emergency_ro');
     if (path !== undefined)
-      mounts.set(path, { path, device, isReadOnly, lane: NETWORKED.test(type) ? REMOTE : LOCAL, ...seenFrom });
+      mounts.set(path, { path, device, type, isReadOnly, lane: NETWORKED.test(type) ? REMOTE : LOCAL, ...seenFrom });
   }
   return [...mounts.values()].sort((a, b) => b.path.length - a.path.length);
 }

@@ -31,6 +31,7 @@ const POLICY_FIELDS = [
   ['hosts', 'hosts'],
   ['whenCutOff', 'whenCutOff'],
   ['state', 'state'],
+  ['files', 'files'],
 ] as const;
 
 /** The digest and the jobs follow from the other fields. */

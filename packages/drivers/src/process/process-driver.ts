@@ -307,6 +307,10 @@ export class ProcessDriver implements Driver {
     return this.examiner?.connections(subject);
   }
 
+  openFiles(subject: string): ReturnType<Examiner['openFiles']> {
+    return this.examiner?.openFiles(subject);
+  }
+
   effort(process: ProcessIdentity): Omit<Effort, 'at'> | undefined {
     return this.#states.justRead(process) === 'gone' ? undefined : this.#platform.readEffort(process.pid);
   }
@@ -372,10 +376,8 @@ export class ProcessDriver implements Driver {
   }
 
   async verify(subject: string, timeoutMs: Millis): Promise<Answer> {
-    return this.#secrets.redacted(
-      this.#managed(subject),
-      await verifyDeclared(this.#managed(subject).instance.verify, this.#instruments, timeoutMs),
-    );
+    const answer = await verifyDeclared(this.#managed(subject).instance.verify, this.#instruments, timeoutMs);
+    return this.#secrets.redacted(this.#managed(subject), answer);
   }
 
   policy(subject: string): Policy {
@@ -429,12 +431,8 @@ export class ProcessDriver implements Driver {
   #whyAnsweredByAnother(managed: ManagedInstance, leader: ProcessIdentity): string | undefined {
     const { trees } = this.#host;
     const isOurs = (pid: number): boolean => this.subjects.some((subject) => trees?.trackedPids(subject).includes(pid));
-    return whyAnsweredByAnother(
-      this.#platform,
-      managed,
-      () => trees?.processesOf(managed.instance.subject, leader) ?? [],
-      isOurs,
-    );
+    const processes = (): readonly ProcessIdentity[] => trees?.processesOf(managed.instance.subject, leader) ?? [];
+    return whyAnsweredByAnother(this.#platform, managed, processes, isOurs);
   }
 
   #observe(subject: string, { observe }: ProcessComponent): void {

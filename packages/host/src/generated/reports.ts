@@ -41,6 +41,11 @@ export const DECLARATION_REPORT = v.object({
   problem: v.optional(v.string()),
 });
 
+export const KEPT_FILES = v.object({
+  kind: text,
+  paths: list(v.string()),
+});
+
 export const SUBJECT_REPORT = v.object({
   subject: text,
   component: v.optional(text),
@@ -67,6 +72,7 @@ export const SUBJECT_REPORT = v.object({
   needs: v.optional(list(text)),
   tracedNeeds: v.optional(list(text)),
   placedOn: v.optional(text),
+  files: v.optional(KEPT_FILES),
   isStranded: v.optional(v.boolean()),
   maintenanceMs: v.optional(time),
 });

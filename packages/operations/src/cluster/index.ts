@@ -1,7 +1,14 @@
 export { storageFlagsOf } from '@reknit/config';
 export { configuredSecret, readAgentConfig } from './agent/agent-config.js';
 export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent/agent-launcher.js';
-export { askAgent, changeRestraints, instancesNamed, subjectsNamed, UnknownComponent } from './agent/agent-request.js';
+export {
+  askAgent,
+  type ChangedRestraints,
+  changeRestraints,
+  instancesNamed,
+  subjectsNamed,
+  UnknownComponent,
+} from './agent/agent-request.js';
 export { warningsOfAgent } from './agent/agent-warnings.js';
 export { logInToDashboard } from './agent/dashboard-login.js';
 export { componentsCalled, warnOfLacks } from './agent/owned-components.js';

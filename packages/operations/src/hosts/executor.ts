@@ -9,6 +9,7 @@ import { clusterIn } from '../cluster/deployment/find-cluster.js';
 import { peerUrl } from '../cluster/deployment/layout.js';
 import { hostIn } from '../cluster/fleet/fleet-host.js';
 import { drainHost } from '../cluster/fleet/moves.js';
+import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
 import { reconfigure } from '../cluster/store/reconfigure.js';
 import { OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
@@ -148,12 +149,16 @@ export class Executor {
 
   async #drain({ name }: RosterHost): Promise<void> {
     const { by, onStep } = this.#options;
-    const { ok, steps } = await drainHost(name, {
+    const { steps } = await drainHost(name, {
       by,
       onStep: ({ subject, to, state }) => state === 'moved' && onStep('note', `  ${subject} has moved to ${to}`),
     });
-    if (ok) return;
-    const left = steps.filter(({ state }) => state !== 'moved' && state !== 'stays');
+    // An instance whose files were given up leaves when its host is removed.
+    const staying = stayingInstancesIn((await survey(this.#work.dataDir)).hosts).map(({ subject }) => subject);
+    const isGivenUp = (subject: string): boolean =>
+      staying.includes(subject) && this.#work.plan.lastCopies.some((each) => each.name === subject);
+    const left = steps.filter(({ subject, state }) => state !== 'moved' && state !== 'stays' && !isGivenUp(subject));
+    if (left.length === 0) return;
     throw new OperationError(
       left.map(({ subject, detail }) => `${subject}: ${detail}`).join('; '),
       `${name} stays drained until  reknit host undrain ${name}`,

@@ -5,8 +5,9 @@
 
 import type { ProcessComponent } from '@reknit/drivers';
 import type { RosterHost } from '@reknit/host/agent';
-import { hasKeptCopy, lacksMajority, type Outage, outagesAfterStop, type RoleReport } from '@reknit/recovery';
+import { hasKeptCopy, lacksMajority, type Outage, outagesAfterStop, type RoleReport, sayKeptFiles } from '@reknit/recovery';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
+import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import type { HostChange } from './request.js';
@@ -170,7 +171,17 @@ export function lastCopiesOn(situation: Situation, old: RosterHost): readonly La
     text: `${name} has a kept copy, which may hold writes that the primary lacks`,
     isLost: true,
   }));
-  return [...shards, ...databases, ...kept, ...memories];
+  const files = stayingInstancesIn(seen.hosts)
+    .filter(
+      ({ host, component }) =>
+        host === old.name && on(situation, old).some((each) => each.name === component && !isDatabase(each)),
+    )
+    .map(({ subject: name, files }) => ({
+      name,
+      text: `${name} would start without its files, because ${sayKeptFiles(name, files).text}`,
+      isLost: true,
+    }));
+  return [...shards, ...databases, ...kept, ...memories, ...files];
 }
 
 function warningsOf(situation: Situation, old: RosterHost | undefined): readonly string[] {

@@ -3,3 +3,4 @@ export { finishUpgrade } from './finish.js';
 export { singleMachine, upgradeMachine } from './one-machine.js';
 export type { Host } from './order.js';
 export { hasMembers, rollUpgrade, type UpgradeOptions } from './roll.js';
+export { describeStayingInstances } from './staying-instances.js';

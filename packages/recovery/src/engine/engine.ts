@@ -33,7 +33,7 @@ import type { EngineOptions } from './options.js';
 import { type OngoingProblem, ProblemIncidents } from './problem-incidents.js';
 import { RemoteJobs } from './remote-jobs.js';
 import { type RelayedIncident, Reporter } from './reporter.js';
-import type { MendRequest, ModeRequest, PauseRequest } from './requests.js';
+import type { MendRequest, ModeRequest, PauseRequest, ResumeRequest } from './requests.js';
 import type { Copies, CopyOrder } from './roles/copy-order.js';
 import type { ReadableReplica } from './roles/readable-replica.js';
 import { type Primary, Replication } from './roles/replication.js';
@@ -139,6 +139,7 @@ export class Engine {
     this.#placement?.begin();
     this.#health?.begin();
     await this.#begin([...this.#host.supervisors.keys()]);
+    this.#host.files.begin();
   }
 
   /**
@@ -153,6 +154,7 @@ export class Engine {
     const living = supervisors.filter(({ state }) => processOf(state) !== undefined).map(({ subject }) => subject);
     for (const { subject } of supervisors) this.#executor.send(subject, { kind: 'release' });
     this.#checking?.cancel();
+    this.#host.files.end();
     this.#duties.term.end();
     this.#host.end();
     this.#reporter.end();
@@ -385,7 +387,7 @@ export class Engine {
   }
 
   /** Ends a pause or a maintenance; without a subject, all of them. An instance that is named may also be moved from its lost host. */
-  resume(request: Omit<PauseRequest, 'forMs'>): readonly Pause[] {
+  resume(request: ResumeRequest): readonly Pause[] {
     return resume(this.#host, this.#reporter, this.#placement, request);
   }
 

@@ -2,7 +2,7 @@
 // and to end, and the controller's orders.
 
 import { type Millis, messageOf } from '@reknit/base';
-import { withCode } from '@reknit/base/codes';
+import { say, withCode } from '@reknit/base/codes';
 import { sleep } from '@reknit/runtime';
 import type { ControllerElection } from '../fleet/controller/election.js';
 import type { FleetLink } from '../fleet/fleet-link.js';
@@ -18,9 +18,11 @@ import type { DataLoss } from '../model/actions.js';
 import type { FencingWatchdog } from '../model/fencing-watchdog.js';
 import type { Incident } from '../model/incident.js';
 import { incidentKey } from '../model/incident-id.js';
+import type { KeptFiles } from '../model/kept-files.js';
 import { decodeIncident } from '../model/merge-incidents.js';
 import { whyNot } from '../recover/why-not.js';
 import type { HostEvidence } from '../report/health/evidence.js';
+import type { Notice } from '../report/pages/pager.js';
 import { EVERYTHING } from '../state/journal/entries.js';
 import { inStamp } from '../state/journal/wall-time.js';
 import { type ShardedStore, shardLossWithout } from '../state/shard-layout.js';
@@ -80,12 +82,14 @@ export class Placement {
         level: context.level.inUse,
         movables: movablesOf(context),
         journal: context.journal,
+        files: context.files,
         ownRestraints: () => ownRestraints(context, host),
       },
       {
         onHere: (subject, incident) => void this.#arrive(subject, incident),
         onAway: (subject, reason, how) => executor.send(subject, { kind: 'leave', reason, how: how === 'now' ? 'fence' : how }),
         onTaken: (subject) => forgetStop(context, subject),
+        onFilesLeft: (subject, files) => reporter.notify(noticeOfLeftFiles(subject, host, files, context.stamp())),
         onHold: (subjects, until) => fencingWatchdog?.hold(subjects, until),
         supervises: (subject) => driver.subjects.includes(subject),
         roomFor: async (subject) => await driver.roomFor(subject),
@@ -183,9 +187,16 @@ export class Placement {
 
 const ASK_AGAIN_MS = 250;
 
+const noticeOfLeftFiles = (subject: string, host: string, { paths }: KeptFiles, at: number): Notice => ({
+  subject,
+  key: `files-left/${at}`,
+  ...say('page.files-left', { subject, host, paths: paths.join(', ') }),
+  next: `reknit why ${subject}`,
+});
+
 function movablesOf(context: HostContext): readonly Movable[] {
   return context.driver.subjects.flatMap((subject): readonly Movable[] => {
-    const { hosts = [], whenCutOff = 'stop', mode, moveAfterMs } = context.policy(subject);
+    const { hosts = [], whenCutOff = 'stop', mode, moveAfterMs, files } = context.policy(subject);
     // A subject with a single host cannot move, and no other host starts it.
     if (hosts.length < 2) return [];
     return [
@@ -195,6 +206,7 @@ function movablesOf(context: HostContext): readonly Movable[] {
         whenCutOff,
         digest: context.policy(subject).digest,
         supersedes: context.supersededDigests?.(),
+        needsNoFiles: files === 'shared' || files === 'disposable',
         moves: mode === 'active' ? 'by itself' : 'when asked',
         ...(moveAfterMs === undefined ? {} : { moveAfterMs }),
         ...(context.role(subject).isIdentifiedRemotely ? { endpoint: context.driver.endpoint(subject) } : {}),

@@ -37,6 +37,7 @@ import { sharedRecords } from '../state/shared-records.js';
 import type { MemberEndpoint } from '../verify/checks.js';
 import { ServiceWatch } from '../verify/service-watch.js';
 import { Defects } from './defects.js';
+import { FileWatch } from './file-watch.js';
 import type { EngineOptions } from './options.js';
 import { type Role, roleOf } from './role.js';
 import { NO_ROLES, type RoleControl } from './roles/role-control.js';
@@ -130,6 +131,7 @@ export class HostContext {
   readonly arriving: Set<string> = new Set();
   /** Knows where the subjects run that may run on several hosts. */
   places: PlacementControl = NOTHING_MOVES;
+  readonly files: FileWatch = new FileWatch(this);
   fencingWatchdog: FencingWatchdog | undefined;
   /** Knows the roles of the instances of databases. */
   roles: RoleControl = NO_ROLES;

@@ -8,7 +8,7 @@ import { EVERYTHING } from '../state/journal/entries.js';
 import type { Placement } from './fleet-duties.js';
 import type { HostContext } from './host-context.js';
 import type { Reporter } from './reporter.js';
-import type { ModeRequest, PauseRequest } from './requests.js';
+import type { ModeRequest, PauseRequest, ResumeRequest } from './requests.js';
 
 export function setMode(
   host: HostContext,
@@ -43,10 +43,10 @@ export function resume(
   host: HostContext,
   reporter: Reporter,
   placement: Placement | undefined,
-  { subject = EVERYTHING, by }: Omit<PauseRequest, 'forMs'>,
+  { subject = EVERYTHING, by, acceptLoss }: ResumeRequest,
 ): readonly Pause[] {
   host.restraints.lift(({ mode, scope }) => mode === 'maintenance' && (subject === EVERYTHING || scope === subject));
-  placement?.places.resume(subject, by);
+  placement?.places.resume(subject, by, { acceptLoss });
   reporter.tell(subjectOf(subject).subject, `healing${subject === EVERYTHING ? '' : ` of ${subject}`} is resumed by ${by}`);
   return host.restraints.pauses();
 }

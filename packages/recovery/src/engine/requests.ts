@@ -24,3 +24,8 @@ export interface PauseRequest {
   readonly forMs: number;
   readonly by: string;
 }
+
+export interface ResumeRequest extends Omit<PauseRequest, 'forMs'> {
+  /** The named instance may start on another host without the files that it keeps on its lost one. */
+  readonly acceptLoss?: boolean | undefined;
+}

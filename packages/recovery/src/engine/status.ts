@@ -39,6 +39,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...startOf(state, view),
     ...(slow === undefined ? {} : { slow }),
     ...(unlisted && { unlisted }),
+    ...filesOf(host, supervisor),
     ...examinationOf(host, subject),
     ...(isPendingJob ? { isPendingJob } : {}),
     ...(spentJob && { spentJob }),
@@ -52,6 +53,11 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
 function mainProcessOf({ driver }: HostContext, { subject, state }: Supervisor): SubjectStatus['process'] {
   const first = processOf(state);
   return first && (driver.ownerReport(subject)?.main ?? first);
+}
+
+function filesOf(host: HostContext, { subject, state }: Supervisor): Pick<SubjectStatus, 'files' | 'isMovable'> {
+  const files = state.kind === 'elsewhere' ? host.places.filesOf?.(subject) : host.files.of(subject);
+  return files === undefined ? {} : { files, ...(host.places.isMovable(subject) && { isMovable: true }) };
 }
 
 function ownerOf({ kind }: State, view: SubjectView): Pick<SubjectStatus, 'isOwned' | 'isUnprobed' | 'next'> {

@@ -5,6 +5,7 @@ import { codeAndValues, hasPart, means, type Said, say } from '@reknit/base/code
 import type { BaseFact } from '../model/base-facts.js';
 import { formatSeconds } from '../model/format.js';
 import { BACKUP_SUBJECT, type Incident, isPlannedChange } from '../model/incident.js';
+import { keepsHost, sayKeptFiles } from '../model/kept-files.js';
 import type { LogEnd, RootCause, SubjectNotice } from '../model/root-cause.js';
 import { restraintsIn } from '../recover/restraint.js';
 import { describeMaintenance } from '../recover/why-not.js';
@@ -106,6 +107,7 @@ export function whyOf(known: Known, subject?: string): Why {
   const describe = (form: Form): readonly string[] => [
     ...broken.map(describeSuspicion),
     ...blames.map(describeBlame),
+    ...(subject === undefined ? [] : known.status.subjects.filter((each) => concerns(each.subject)).flatMap(describeStay)),
     ...situation({ ...known, conditions: unasked }, { concerns, covered }, at - lastNews, form),
   ];
   const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
@@ -165,6 +167,12 @@ function isBlamed(name: string, instances: readonly SubjectStatus[], cause: Root
 
 const describeBlame = ({ callee, caller }: Blame): string =>
   `${callee.name}: ${say('component.fails-callers', { callers: caller.name }).text} (${caller.rootCause?.confidence})`;
+
+/** An instance of a lost host has its files among the reasons that hold it back. */
+const describeStay = ({ subject, files, isMovable, heldBy }: SubjectStatus): readonly string[] =>
+  isMovable && keepsHost(files) && heldBy === undefined
+    ? [`${subject} does not move, because ${sayKeptFiles(subject, files).text}`]
+    : [];
 
 const isQuiet = ({ incident, escalated, heldBy, slow }: SubjectStatus): boolean =>
   (incident ?? escalated ?? heldBy ?? slow) === undefined;

@@ -113,6 +113,8 @@ export interface Policy {
   readonly whenCutOff?: 'stop' | 'run';
   /** `volatile` means that a restart loses its data. Without a value that is unknown. */
   readonly state?: 'volatile';
+  /** What its files are. Without a value it stays on its host if it is seen to keep any there: see kept-files.ts. */
+  readonly files?: 'local' | 'shared' | 'disposable';
   /** The group needs a majority, so voluntary actions always leave it one. */
   readonly voters?: true;
   /** The exits that are followed by a start: all (the default), those with a code other than 0, or none. */

@@ -31,6 +31,7 @@ const DEFAULTS: DriverAbilities = {
   hook: async (subject) => ({ ok: true, detail: `${subject} has no such hook` }),
   identifyAt: async () => undefined,
   roomFor: async () => undefined,
+  openFiles: () => undefined,
   settle: async (subject) => ({ kind: 'done', detail: `${subject} needs nothing before it starts here` }),
   ownerReport: () => undefined,
   awaitOwner: async () => undefined,

@@ -48,6 +48,12 @@ export interface HookOutcome {
   readonly detail: string;
 }
 
+export interface OpenFiles {
+  readonly paths: readonly string[];
+  /** False if it has no process, or one that cannot be inspected. */
+  readonly isComplete: boolean;
+}
+
 /** Starts, probes and ends the processes of subjects. */
 export interface DriverCore {
   /** The engine reads it when it starts, and again at `Engine.refreshSubjects`. */
@@ -171,6 +177,8 @@ export interface Relocates {
   identifyAt(subject: string, endpoint: string, timeoutMs: Millis): Promise<Boot | undefined>;
   /** Returns why it cannot run on this machine now, though it could on others, or undefined if there is room. */
   roomFor(subject: string): Promise<string | undefined>;
+  /** Reads the files of this machine in which it keeps data now. Returns undefined if its files never hold it on its host. */
+  openFiles(subject: string): Promise<OpenFiles> | undefined;
   /** Prepares the first start on this machine of a subject that ran on another one. Like `act`, it must be idempotent. */
   settle(subject: string, order: Order): Promise<ActOutcome>;
 }

@@ -1,8 +1,10 @@
 // The one description of a subject's state. `status`, `why` and `incident` all show it, so they cannot contradict each other.
+
 import type { Coded } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Writes } from '../databases/replication/writes.js';
 import type { Incident } from '../model/incident.js';
+import type { KeptFiles } from '../model/kept-files.js';
 import type { RootCause } from '../model/root-cause.js';
 import type { SpentJob } from '../model/run-record.js';
 import type { StateName } from '../model/subject.js';
@@ -49,6 +51,10 @@ export interface SubjectStatus {
   readonly hasKeptCopy?: true;
   /** What the primary of its database has, and does not replicate. */
   readonly unreplicated?: readonly string[];
+  /** What is known of the files that it keeps on the host that has it. */
+  readonly files?: KeptFiles;
+  /** It is declared for several hosts. This is present only together with `files`. */
+  readonly isMovable?: true;
   /** It is a job that has not finished yet, so the engine runs it as it is declared now. */
   readonly isPendingJob?: true;
   /** It is a job whose declared version needs no further run. */

@@ -23,6 +23,7 @@ interface Trials extends WorldOptions {
   readonly checks?: readonly Check[];
   readonly signals?: (subject: string) => readonly Signal[];
   readonly examine?: Driver['examine'];
+  readonly openFiles?: Driver['openFiles'];
   /** What comes of it at the same address. */
   readonly replace?: ActOutcome['kind'];
   readonly actions?: readonly Action[];
@@ -38,6 +39,7 @@ export async function fleet(
     actions = ['replace'],
     signals = () => [],
     examine,
+    openFiles,
     ...options
   }: Trials = {},
 ): Promise<Fleet> {
@@ -51,6 +53,7 @@ export async function fleet(
       checks,
       signals,
       examine,
+      openFiles,
       policy: (subject) => ({
         group: 'web',
         voters: undefined,

@@ -6,7 +6,7 @@ import { ControllerElection } from '../../src/fleet/controller/election.js';
 import { Dispatcher } from '../../src/fleet/placement/dispatcher.js';
 import { HostPlacement } from '../../src/fleet/placement/host-placement.js';
 import { decodePlace, type Movable, placeKey } from '../../src/fleet/placement/place.js';
-import { type Incident, Journal, type Place, type StoreClient } from '../../src/index.js';
+import { type Incident, Journal, type KeptFiles, type Place, type StoreClient } from '../../src/index.js';
 import type { DataLoss } from '../../src/model/actions.js';
 import { agentStore } from './agent-store.js';
 import { type Agent, World } from './world.js';
@@ -37,6 +37,8 @@ export class PlacementHosts {
   readonly pages: { readonly incident: Incident; readonly text: string; readonly next: string }[] = [];
   /** What a move from a lost host would lose. */
   loss: DataLoss | undefined;
+  /** What every instance keeps on each host. */
+  readonly filesOn: Map<string, KeptFiles> = new Map();
   readonly #hosts: Map<string, PlacementHost> = new Map();
 
   on(host: string): PlacementHost {
@@ -62,8 +64,10 @@ export class PlacementHosts {
     const common = { clock, store, observer: host, agentId: host, callTimeoutMs: 900, stamp: clock.wall };
     const random = { next: () => 0.5, bytes: (length: number) => new Uint8Array(length) };
     const journal = Journal.open({ clock, random, disk: world.disk } as Partial<Runtime> as Runtime, `/agent-${host}`);
+    const own = (): KeptFiles | undefined => this.filesOn.get(host);
+    const files = { of: own, claim: own, abandon: own };
     const places = new HostPlacement(
-      { ...common, host, movables, journal, ownRestraints: () => [] },
+      { ...common, host, movables, journal, files, ownRestraints: () => [] },
       {
         onHere: (subject) => void running.add(subject),
         onAway: (subject) => void running.delete(subject),

@@ -15,6 +15,7 @@ export interface Skills {
   /** By default a process is ready however ill it is. */
   readonly isReady?: (subject: string) => boolean;
   readonly examine?: Driver['examine'];
+  readonly openFiles?: Driver['openFiles'];
   readonly notices?: Driver['notices'];
   readonly traffic?: Driver['traffic'];
   readonly whyUnchecked?: (subject: string) => string | undefined;
@@ -56,6 +57,7 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
     policy: (subject) => policyOf(given.policy?.(subject)),
     whyUnchecked: (subject) => given.whyUnchecked?.(subject),
     examine: (subject, request) => given.examine?.(subject, request),
+    openFiles: (subject) => given.openFiles?.(subject),
     notices: (subject) => given.notices?.(subject) ?? [],
     traffic: (subject) => given.traffic?.(subject),
     signals: (subject) => given.signals?.(subject) ?? [],

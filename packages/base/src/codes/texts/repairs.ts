@@ -27,6 +27,12 @@ export const REPAIRS = {
   'restraint.maintenance': 'in maintenance{left} (set by {by}): only observing',
   'restraint.majority':
     'a {action} of {subject} {risk}; wait for it, or accept the outage with  reknit {action} {subject} --force',
+  'restraint.keeps-files':
+    'it is not moved, because {reason}. Bring {host} back, or approve its start on another host without those files with  {command}',
+  'files.seen': 'it keeps files on its host: {paths} (to let it move, give {component}  files: shared  or  files: disposable )',
+  'files.unknown':
+    'it may keep files on its host, where it could not be inspected (to let it move, give {component}  files: shared  or  files: disposable )',
+  'files.declared': 'it keeps files on its host ({component} has  files: local )',
   'restraint.moves-when-asked': 'its declared mode is not active: it is moved only when an operator asks',
   'restraint.next-trial': 'a trial restart has not helped, and is repeated with back-off',
   'restraint.started-for-quorum':
@@ -158,6 +164,8 @@ export const REPAIRS = {
   'page.repair-failed': '{reason}',
   'page.restrained': 'not acted on: {reason}',
   'page.set-aside': '{reason}',
+  'page.files-left':
+    '{subject} has moved to another host without its files on {host}: {paths}. They are unchanged, and it does not return to them; copy what you need',
   'page.stranded': '{reason}',
   'page.test': 'test page from {by} on {host}: no action is needed',
 

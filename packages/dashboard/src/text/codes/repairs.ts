@@ -26,6 +26,11 @@ export const REPAIRS = {
   'restraint.maintenance': '维护中{left}（由 {by} 设置）：只观察',
   'restraint.majority':
     '对 {subject} 执行 {action} 会危及多数派（{risk}）；请等待，或用  reknit {action} {subject} --force  接受中断',
+  'restraint.keeps-files': '不迁移，因为{reason}。请恢复 {host}，或用  {command}  批准它不带这些文件在另一台主机上启动',
+  'files.seen': '它在所在主机上存有文件：{paths}（要允许迁移，请为 {component} 声明  files: shared  或  files: disposable ）',
+  'files.unknown':
+    '它可能在所在主机上存有文件，但无法检查（要允许迁移，请为 {component} 声明  files: shared  或  files: disposable ）',
+  'files.declared': '它在所在主机上存有文件（{component} 声明了  files: local ）',
   'restraint.moves-when-asked': '声明的模式不是 active：仅在运维人员要求时迁移',
   'restraint.next-trial': '试探性重启没有效果，将按退避间隔重试',
   'restraint.started-for-quorum': '多数派没有响应，因此改为用原有数据启动 {subject}；请在多数派运行后重试',
@@ -155,6 +160,8 @@ export const REPAIRS = {
   'page.repair-failed': '{reason}',
   'page.restrained': '未处理：{reason}',
   'page.set-aside': '{reason}',
+  'page.files-left':
+    '{subject} 已迁移到另一台主机，它在 {host} 上的文件没有随行：{paths}。这些文件未被改动，它也不会回到这些文件；请复制所需的内容',
   'page.stranded': '{reason}',
   'page.test': '{by} 在 {host} 上发出的测试告警：无需处理',
 

@@ -189,7 +189,7 @@ export const COMMANDS = {
     handle: (input, { engine }) => onceShared(engine, { pauses: engine.pause(input) }),
   }),
   resume: command({
-    input: v.object(SCOPE),
+    input: v.object({ ...SCOPE, acceptLoss: v.optional(v.boolean()) }),
     result: PAUSES,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',

@@ -22,6 +22,7 @@ import { type Deployment, deploymentIn, directoryRunning, namedDirectory, neares
 import { type ClusterChoice, clusterIn, findCluster } from '../deployment/find-cluster.js';
 import { hasCluster, withStore } from '../deployment/layout.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from '../fleet/fleet-host.js';
+import { requireStayingFiles } from '../fleet/staying-files.js';
 import { type ReadSettings, readSettings, readSettingsFile } from '../start/settings.js';
 import { layoutToAdd, prepareStoreAddition } from '../store/add-store.js';
 import { prepareStoreChange } from '../store/existing-etcd.js';
@@ -99,6 +100,7 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
   if (host === undefined && read.components.length === 0 && read.cluster === undefined && !hasCluster(deployment.layout))
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');
   if (host !== undefined && !options.fleet) await requireStayingPrimaries(deployment, read.components);
+  await requireStayingFiles(deployment, read.components);
   if (options.fleet) await refuseMovedDatabases(file, read, hostsFor(deployment, options));
   // The warnings of a plan are shown only if it has changes.
   for (const note of notesOfKeptTls(read.tls, deployment.layout)) doubts.publish(`reknit: warning: ${note}`);
@@ -187,6 +189,7 @@ export async function scaleComponent(name: string, instances: number, options: C
     components: share.components.map((each) => (each.name === name ? { ...withPorts(each), instances } : each)),
   }));
   const shares = withUnknownHosts(scaled, present);
+  await requireStayingFiles(hosts, componentsIn(scaled));
   return await change(hosts, { shares, scope: 'instances', readsLinks: false, basedOn: present.revision }, options);
 }
 

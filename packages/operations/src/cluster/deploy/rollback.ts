@@ -14,6 +14,7 @@ import { pinned } from '@reknit/recovery/rollout';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import type { Running } from '../databases/database-warnings.js';
 import { deploymentIn, nearestDirectory } from '../deployment/deployment.js';
+import { requireStayingFiles } from '../fleet/staying-files.js';
 import { areSameComponents } from '../start/same-components.js';
 import { type ChangeOptions, type ChangeResult, change } from './change.js';
 import { componentsIn, type Hosts, hostsFor, type Share, sharedIn, withUnknownHosts } from './changed-hosts.js';
@@ -107,6 +108,7 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
     ...keptIn(target).map((name) => `warning: ${name} stays, because a rollback ends no backup; remove it with  reknit apply`),
   ];
   const shares = withUnknownHosts(restored(target), present);
+  await requireStayingFiles(hosts, componentsIn(shares));
   const request = { shares, scope: 'everything', readsLinks: false, basedOn: present.revision, warnings } as const;
   const { text: by, code } = say('revision.rollback', { by: options.by, revision: target.revision });
   return await change(hosts, { ...request, code }, { ...options, by });

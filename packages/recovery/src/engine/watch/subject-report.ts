@@ -9,6 +9,7 @@ import { lastWordsOf } from '../../model/advice.js';
 import { shiftedFacts } from '../../model/base-facts.js';
 import { formatSeconds, withLastWords } from '../../model/format.js';
 import { type Incident, isFence } from '../../model/incident.js';
+import { keepsHost } from '../../model/kept-files.js';
 import type { SubjectNotice } from '../../model/root-cause.js';
 import { badAmong, describeSignal, isFailingProbe, type Signal, type StoreSignal, saySignal } from '../../model/signal.js';
 import { commandAfterStop, reasonOf } from '../../recover/why-not.js';
@@ -88,12 +89,14 @@ function describeSubject(sources: SubjectSources): SubjectReport | undefined {
   const { problem, ...finding } = state.kind === 'living' ? whileLiving(sources, state) : whileNotLiving(sources);
   // The maintenance of this host does not excuse what runs on another.
   const scopes = finding.activity === 'elsewhere' ? [subject] : [subject, EVERYTHING];
+  const files = finding.activity === 'elsewhere' ? host.places.filesOf?.(subject) : host.files.of(subject);
   return {
     subject,
     component: view.role.condition === 'member' ? undefined : view.policy.group,
     isJob: view.policy.oneShot,
     ...(isAwaitedJob(view, finding) && host.jobs.spent(subject) === undefined && { isAwaited: true }),
     ...finding,
+    ...(keepsHost(files) && { files }),
     ...(view.policy.isOwned && { isOwned: true, ...(view.owner()?.isProbed === false && { isUnprobed: true }) }),
     ...examined(sources, finding),
     ...(finding.activity !== 'elsewhere' && host.tracing?.edgesOf(subject)),

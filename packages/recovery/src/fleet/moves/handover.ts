@@ -2,6 +2,7 @@
 // when the time is up, or was signalled together with the agent, is passed on after it has stopped.
 import { type Millis, toHex } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
+import { sayKeptFiles } from '../../model/kept-files.js';
 import { reasonOf, whyNot } from '../../recover/why-not.js';
 import { whyNotTake } from '../placement/host-restraint.js';
 import type { MoveRequest } from '../placement/move-record.js';
@@ -141,7 +142,8 @@ export class Handover {
     const awaitsOperator = process === undefined && halt !== undefined && halt.retries !== true;
     const awaitsApproval = process === undefined && reasonOf(reasons, 'approval') !== undefined;
     const bar = awaitsOperator || awaitsApproval ? 'it is down and waits for an operator' : undefined;
-    const text = reasonOf(reasons, 'kill-switch', 'observe')?.text ?? bar;
+    const files = context.places.filesOf?.(subject);
+    const text = (files && sayKeptFiles(subject, files).text) ?? reasonOf(reasons, 'kill-switch', 'observe')?.text ?? bar;
     return text === undefined ? undefined : { text, isWanted: false };
   }
 

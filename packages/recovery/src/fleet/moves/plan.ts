@@ -1,9 +1,11 @@
 // Decides whether an instance may move now, and where to. It is pure, so a dry run on any host gives the answer of the source.
+import { sayKeptFiles } from '../../model/kept-files.js';
 import { EVERYTHING } from '../../state/journal/entries.js';
 import { chooseHost, type Layout, layoutOf } from '../placement/choose-host.js';
 import { whyNotTake } from '../placement/host-restraint.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
+import { filesKeeping } from '../placement/staying.js';
 import { whyOutdated } from '../placement/unfit-hosts.js';
 import { isKeptDown, isServing } from '../serving.js';
 import type { FleetView } from './fleet-view.js';
@@ -30,7 +32,15 @@ export function whyNotSource(subject: string, host: string, fleet: FleetView): O
   return { text: `it does not serve (${report.problem?.text ?? report.activity}); see  reknit why ${subject}` };
 }
 
+/** No planned move takes an instance away from its files. */
+export function whyStaysWithFiles(place: Place): Obstacle | undefined {
+  const files = filesKeeping(place);
+  return files && { text: sayKeptFiles(place.subject, files).text };
+}
+
 export function whyNotTarget(place: Place, host: string, request: MoveRequest, fleet: FleetView): Obstacle | undefined {
+  const ofFiles = whyStaysWithFiles(place);
+  if (ofFiles !== undefined) return ofFiles;
   const failure = new Map(Object.entries(failuresOf(place, request.id))).get(host);
   const availability = fleet.availabilityOf(host);
   if (failure !== undefined) return { text: `the move to ${host} has failed: ${failure}` };
@@ -66,7 +76,10 @@ export function chooseTarget(place: Place, request: MoveRequest, fleet: FleetVie
   const best = chooseHost(place.subject, candidates, layout, isSilent, isOutdated);
   if (best !== undefined) return best;
   const obstacles = others.flatMap((host) => whyNotTarget(place, host, request, fleet) ?? []);
-  return { text: obstacles.map(({ text }) => text).join('; '), isPassing: obstacles.some(({ isPassing }) => isPassing) };
+  return {
+    text: [...new Set(obstacles.map(({ text }) => text))].join('; '),
+    isPassing: obstacles.some(({ isPassing }) => isPassing),
+  };
 }
 
 /** An even spread is not worth an instance's memory, nor overruling a pause. */

@@ -2,13 +2,14 @@
 // while the store has it on another host, and a fresh report of that host says that it serves.
 
 import type { RoleReport } from '../../databases/replication/contract.js';
+import { keepsHost, sayKeptFiles } from '../../model/kept-files.js';
 import { isReporting } from '../../report/health/evidence.js';
 import type { Layout } from '../placement/choose-host.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
 import { isServing } from '../serving.js';
 import type { FleetView } from './fleet-view.js';
-import { chooseTarget, failuresOf, servicesOf, whyNotItsTurn, whyNotSource } from './plan.js';
+import { chooseTarget, failuresOf, servicesOf, whyNotItsTurn, whyNotSource, whyStaysWithFiles } from './plan.js';
 import { primariesOn, rolesOn, successorOf } from './primaries.js';
 
 export interface MoveStep {
@@ -75,7 +76,7 @@ function atSource(place: Place, request: MoveRequest, fleet: FleetView, layout: 
   const isLeft = fleet.leftOn(from)?.includes(subject) === false;
   const takesTurns = isServing(report) && fleet.policyOf(subject)?.whenCutOff !== 'run';
   const obstacle = isLeft || request.cause === 'stop' ? undefined : whyNotSource(subject, from, fleet);
-  const target = obstacle ?? chooseTarget(place, request, fleet, layout);
+  const target = whyStaysWithFiles(place) ?? obstacle ?? chooseTarget(place, request, fleet, layout);
   const to = (typeof target === 'string' && takesTurns ? whyNotItsTurn(place, request, fleet) : undefined) ?? target;
   if (typeof to !== 'string') return { state: to.isPassing === true ? 'waiting' : 'failed', detail: to.text };
   layout.set(subject, to);
@@ -107,6 +108,7 @@ function ofUnmovable({ subject, from }: Origin, request: MoveRequest, fleet: Fle
   const role = rolesOn(from, fleet).find((each) => each.subject === subject);
   if (role !== undefined) return ofDatabase(role, from, request, fleet);
   if (isFront(report.component, fleet)) return FRONT_STAYS;
+  if (keepsHost(report.files)) return { state: 'failed', detail: sayKeptFiles(subject, report.files).text };
   return { state: 'failed', detail: `it may run on no other host; add one to its  hosts: , or run  reknit stop ${subject}` };
 }
 

@@ -118,14 +118,11 @@ export class Dispatcher {
   }
 
   /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
-  async #report({ place, differing }: Stranded, all: readonly Stranded[], controllerEpoch: number): Promise<void> {
+  async #report({ place, reason, next }: Stranded, all: readonly Stranded[], controllerEpoch: number): Promise<void> {
     const { onWritten, page } = this.#options;
     const { subject, where, stranded } = place;
     if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
     const from = lastHostOf(where);
-    const next = `reknit resume ${subject}`;
-    const cure = `On one of them, apply the file that ${from} had with  reknit apply -f FILE , or start it as declared there with  ${next}`;
-    const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it differently than ${from} did. ${cure}`;
     let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
     if (incident === undefined) {
       const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason));

@@ -9,6 +9,7 @@ import { sleep, type Timer } from '@reknit/runtime';
 import type { ActOutcome } from '../../model/actions.js';
 import type { Incident } from '../../model/incident.js';
 import { incidentKey } from '../../model/incident-id.js';
+import { type KeptFiles, keepsHost } from '../../model/kept-files.js';
 import { encodeIncident } from '../../model/merge-incidents.js';
 import type { Write } from '../../model/store-client.js';
 import { type Asker, type Reason, reasonOf } from '../../recover/why-not.js';
@@ -16,18 +17,18 @@ import { recall } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
 import { CONTROLLER_KEY } from '../../state/keys.js';
 import { repeatRounds } from '../../state/lease.js';
-import { declarationOf, digestOf, withDigest } from './declarations.js';
+import { declarationOf, digestOf, lastHostOf, withDigest } from './declarations.js';
 import { HoldPromises, type HoldPromisesOptions, isOrphaned } from './hold-promises.js';
 import { HostHold } from './host-hold.js';
-import { askerOf, whyNotLeave, whyNotTake } from './host-restraint.js';
+import { askerOf, whyNobodyTakes, whyNotLeave, whyNotTake } from './host-restraint.js';
 import { Leftovers } from './leftovers.js';
+import { firstPlaceOf, withDeclaration } from './own-place.js';
 import {
   activeMove,
   encodePlace,
   hostKey,
   type Movable,
   type MoveOrder,
-  PLACE_FORMAT,
   type Place,
   sameOrder,
   type Whereabouts,
@@ -36,6 +37,7 @@ import {
 import type { HostPlacementCallbacks, PlacementControl, PlannedMoves } from './placement-control.js';
 import { type KnownPlace, PlacementStore } from './placement-store.js';
 import { RestraintPublisher, type RestraintPublisherOptions } from './restraint-publisher.js';
+import { filesKeeping, mayWaiveFiles, type OwnFiles, withFiles } from './staying.js';
 import { WatchdogCover } from './watchdog-cover.js';
 
 /** A change is noticed within this time. */
@@ -52,6 +54,7 @@ export interface HostPlacementOptions extends HoldPromisesOptions, RestraintPubl
    * without one.
    */
   readonly journal: Pick<Journal, 'memory' | 'note'>;
+  readonly files?: OwnFiles;
 }
 
 export class HostPlacement implements PlacementControl {
@@ -181,22 +184,15 @@ export class HostPlacement implements PlacementControl {
   whyNotMoved(subject: string): readonly Reason[] {
     const place = this.#placeOf(subject);
     if (place === undefined || !this.#runsNowhere(place)) return [];
-    const all = [...whyNotLeave(place, this.book.hosts.restraints), ...this.#whyNobodyTakes(place)];
+    const all = [...whyNotLeave(place, this.book.hosts.restraints), ...whyNobodyTakes(place, this.book.hosts)];
     return [...new Map(all.map((reason) => [reason.text, reason])).values()];
   }
 
-  /** The result is empty if one of the hosts would take it. */
-  #whyNobodyTakes(place: Place): readonly Reason[] {
-    const ofTargets = place.hosts
-      .filter((host) => this.book.hosts.hasAgent(host))
-      .map((host) => whyNotTake(place, { host, asker: askerOf(place) }, this.book.hosts));
-    return ofTargets.some(({ length }) => length === 0) ? [] : ofTargets.flat();
-  }
-
   /** Nobody can lift the restraints of a lost host there, nor apply a file there, so an operator may let its instance go from here. */
-  resume(subject: string, by: string): void {
+  resume(subject: string, by: string, { acceptLoss }: { readonly acceptLoss?: boolean | undefined } = {}): void {
     const place = this.#placeOf(subject);
-    if (place !== undefined && this.#isOnLostHost(place)) this.#resumed.set(subject, by);
+    if (place !== undefined && this.#isOnLostHost(place) && (acceptLoss || filesKeeping(place) === undefined))
+      this.#resumed.set(subject, by);
     this.#accept(subject);
   }
 
@@ -227,7 +223,7 @@ export class HostPlacement implements PlacementControl {
     const { subject, where } = place;
     const resumedBy = this.#resumed.get(subject);
     const resumed = resumedBy !== undefined && where.kind === 'at' ? { ...place, where: { ...where, resumedBy } } : place;
-    const isStranded = reasonOf(this.#whyNobodyTakes(place), 'other-declaration') !== undefined;
+    const isStranded = reasonOf(whyNobodyTakes(place, this.book.hosts), 'other-declaration') !== undefined;
     const next = isStranded ? withDigest(resumed, digest) : resumed;
     if (this.#runsNowhere(place) && !(await this.book.write(next, modRevision))) return;
     this.#resumed.delete(subject);
@@ -253,6 +249,11 @@ export class HostPlacement implements PlacementControl {
     return this.#placeOf(subject)?.order?.incident;
   }
 
+  filesOf(subject: string): KeptFiles | undefined {
+    const place = this.#placeOf(subject);
+    return place && filesKeeping(place);
+  }
+
   runsOf(subject: string): Place['runs'] {
     return this.#placeOf(subject)?.runs;
   }
@@ -265,6 +266,7 @@ export class HostPlacement implements PlacementControl {
     const { hosts = [], digest } = this.#movables.get(subject) ?? {};
     const stored = this.#placeOf(subject);
     if (stored === undefined || activeMove(stored) !== undefined) return false;
+    if (keepsHost(this.#options.files?.of(subject) ?? stored.files)) return false;
     const place = this.#isOwn(stored.where) ? withDigest(stored, digest) : stored;
     const refused = incident !== undefined && place.order?.incident === incident ? (place.refused ?? []) : [];
     return hosts
@@ -319,9 +321,10 @@ export class HostPlacement implements PlacementControl {
     return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.book.isConfirmed(known));
   }
 
-  #remember(subject: string, isHere: boolean): void {
-    const { journal } = this.#options;
-    if (recall(journal.memory, subject).isHere !== isHere) journal.note({ kind: 'placed', subject, isHere });
+  #remember(subject: string, isHere: boolean, filesOn?: string): void {
+    const known = recall(this.#options.journal.memory, subject);
+    if (known.isHere !== isHere || known.filesOn !== filesOn)
+      this.#options.journal.note({ kind: 'placed', subject, isHere, filesOn });
   }
 
   #afterRound(): void {
@@ -373,15 +376,11 @@ export class HostPlacement implements PlacementControl {
     if (wasHere && (where === undefined || !this.#isOwn(where))) this.#remember(subject, false);
   }
 
-  /** Places a new subject. One that runs here already, because it was not movable before, stays. */
+  /** Places a new subject. */
   async #settle(movable: Movable): Promise<void> {
-    const { host, stamp, journal } = this.#options;
-    const { subject, hosts } = movable;
-    const home =
-      recall(journal.memory, subject).process === undefined ? (this.book.firstHostOf(subject, this.#movables) ?? host) : host;
-    const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
-    const place = this.#declared({ format: PLACE_FORMAT, subject, hosts, moves: movable.moves, where }, movable);
-    if ((await this.book.write(place, 0)) && home === host) this.#arrive(subject);
+    const { subject } = movable;
+    const place = firstPlaceOf(movable, this.book.firstHostOf(subject, this.#movables), this.#options);
+    if ((await this.book.write(this.#declared(place, movable), 0)) && this.#isOwn(place.where)) this.#arrive(subject);
   }
 
   /** Acts on this host according to the record in the store. */
@@ -391,22 +390,30 @@ export class HostPlacement implements PlacementControl {
     const { host, stamp } = this.#options;
     if (this.#accepted.has(subject)) return this.#writeRelease(known, movable);
     if (where.kind === 'ordered' && where.to === host) return this.#take(known, movable);
-    if (!this.#isOwn(where)) {
-      if (this.planned?.isGuest(place)) return this.#arrive(subject);
-      this.#leave(place);
-      const isOutdated = where.kind === 'given-up' && where.from === host && digestOf(place) !== movable.digest;
-      if (isOutdated) return void (await this.book.write(withDigest(place, movable.digest), modRevision));
-      // A lost host cannot record that this one was added since.
-      if (this.#runsNowhere(place) && !place.hosts.includes(host))
-        return void (await this.book.write({ ...place, hosts: withHost(place.hosts, host) }, modRevision));
-      return where.kind === 'at' && !movable.hosts.includes(where.host) ? this.#takeBack(known, movable, where.host) : undefined;
-    }
+    if (!this.#isOwn(where)) return this.#followOther(known, movable);
     // The host that runs it states its current declaration.
     const isNews = where.kind === 'at' && (where.expected === true || where.resumedBy !== undefined);
     const next = this.#declared(isNews ? { ...place, where: { kind: 'at', host, since: stamp() } } : place, movable);
     if (encodePlace(next) !== encodePlace(place)) await this.book.write(next, modRevision);
     this.#arrive(subject);
     await this.shareRuns(subject);
+  }
+
+  async #followOther(known: KnownPlace, movable: Movable): Promise<void> {
+    const { place, modRevision } = known;
+    const { where, subject } = place;
+    const { host } = this.#options;
+    if (this.planned?.isGuest(place)) return this.#arrive(subject);
+    this.#leave(place);
+    const isOutdated = where.kind === 'given-up' && where.from === host && digestOf(place) !== movable.digest;
+    if (isOutdated) return void (await this.book.write(withDigest(place, movable.digest), modRevision));
+    // A lost host cannot record that this one was added since.
+    if (this.#runsNowhere(place) && !place.hosts.includes(host))
+      return void (await this.book.write({ ...place, hosts: withHost(place.hosts, host) }, modRevision));
+    if (mayWaiveFiles(place, movable, this.book.hosts))
+      return void (await this.book.write(withFiles(place, undefined, movable), modRevision));
+    if (filesKeeping(place) !== undefined) return;
+    return where.kind === 'at' && !movable.hosts.includes(where.host) ? this.#takeBack(known, movable, where.host) : undefined;
   }
 
   /** Its host is no longer declared, so another one is found once no process of it lives there. */
@@ -422,14 +429,7 @@ export class HostPlacement implements PlacementControl {
     await this.book.write(this.#declared({ ...place, where }, movable), modRevision, { when: [latest.unchanged(hostKey(from))] });
   }
 
-  /** Adds this host's declaration to the record. Only the host that runs the instance sets its endpoint and digest. */
-  #declared({ moveAfterMs: _, endpoint: earlier, ...place }: Place, movable: Movable): Place {
-    const { hosts, moves, moveAfterMs } = movable;
-    const endpoint = this.#isOwn(place.where) ? movable.endpoint : earlier;
-    const patience = moveAfterMs === undefined ? {} : { moveAfterMs };
-    const next = { ...place, hosts, moves, ...patience, ...(endpoint === undefined ? {} : { endpoint }) };
-    return withDigest(next, this.#isOwn(place.where) ? movable.digest : undefined);
-  }
+  readonly #declared = (place: Place, movable: Movable): Place => withDeclaration(place, movable, this.#options);
 
   #arrive(subject: string): void {
     if (!this.isMovable(subject) || this.#here.has(subject) || this.#whyUnconfirmed(subject) !== undefined) return;
@@ -456,9 +456,13 @@ export class HostPlacement implements PlacementControl {
     const { subject } = place;
     const { isHere, process } = recall(this.#options.journal.memory, subject);
     if (isHere === true && activeMove(place) === undefined) this.#callbacks.onTaken?.(subject);
+    const isSettled =
+      place.where.kind === 'at' && !place.where.expected && activeMove(place) === undefined && process === undefined;
+    const left = isSettled ? this.#options.files?.abandon(subject) : undefined;
+    if (left?.kind === 'seen') this.#callbacks.onFilesLeft?.(subject, left);
     const isRunning = this.#here.delete(subject) && process !== undefined;
     const how = isRunning && this.#movables.get(subject)?.whenCutOff === 'stop' ? 'now' : 'in order';
-    this.#remember(subject, false);
+    this.#remember(subject, false, place.files && lastHostOf(place.where));
     this.#callbacks.onAway(subject, `it ${this.elsewhere(subject) ?? 'runs elsewhere'}`, how);
   }
 

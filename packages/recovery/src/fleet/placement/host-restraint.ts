@@ -6,6 +6,7 @@ import { type Asker, type HostView, type Intent, type Reason, whyNot } from '../
 import { EVERYTHING } from '../../state/journal/entries.js';
 import { type Declarations, mismatchOf } from './declarations.js';
 import { PLACEMENT_PREFIX, type Place } from './place.js';
+import { whyStaysOnLostHost } from './staying.js';
 
 /** Exactly one of `restraint`, `killSwitch`, `plannedStop` and `closure` is there. */
 export interface HostRestraint {
@@ -71,12 +72,23 @@ export function whyNotTake(place: Place, { host, asker }: Pick<Question, 'host' 
   return [...closures, ...whyNotOn('start', { subject: place.subject, asker, host, facts }, hosts.restraints)];
 }
 
+/** The result is empty if one of the hosts would take it. */
+export function whyNobodyTakes(place: Place, hosts: Hosts & { hasAgent(host: string): boolean }): readonly Reason[] {
+  const ofTargets = place.hosts
+    .filter((host) => hosts.hasAgent(host))
+    .map((host) => whyNotTake(place, { host, asker: askerOf(place) }, hosts));
+  return ofTargets.some(({ length }) => length === 0) ? [] : ofTargets.flat();
+}
+
 /**
  * Returns why the controller must not take an instance from its lost host. One that is on its way already is down, and
  * must arrive.
  */
-export function whyNotLeave({ subject, where, moves }: Place, all: readonly HostRestraint[]): readonly Reason[] {
+export function whyNotLeave(place: Place, all: readonly HostRestraint[]): readonly Reason[] {
+  const { subject, where, moves } = place;
   if (where.kind !== 'at' || where.resumedBy !== undefined) return [];
+  const ofFiles = whyStaysOnLostHost(place);
+  if (ofFiles !== undefined) return [ofFiles];
   const binding = all.filter(({ host, scope }) => host === where.host || scope === subject);
   const factsOf = (host: string): Pick<HostView, 'movesOnlyWhenAsked'> => ({
     movesOnlyWhenAsked: host === where.host && moves === 'when asked',

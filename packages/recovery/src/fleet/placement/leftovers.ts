@@ -4,6 +4,7 @@ import type { Millis } from '@reknit/base';
 import { mayDeclare, withDigest } from './declarations.js';
 import type { KnownPlace, PlacementStore } from './placement-store.js';
 import { FIRST_SEEN_WITHIN_MS } from './plan-moves.js';
+import { filesKeeping } from './staying.js';
 
 export interface LeftoversOptions {
   readonly book: PlacementStore;
@@ -30,7 +31,12 @@ export class Leftovers {
     const { subject, where, hosts, refused = [] } = place;
     const isHere = where.kind === 'at' && where.host === host;
     const isOrderedHere = where.kind === 'ordered' && where.to === host;
+    // This host is its only one now, and its files are no longer those of the host that the record names.
+    const isOutdated = where.kind === 'at' && !isHere && !mayDeclare(book.hosts.declarations.get(where.host), subject);
+    if (isOutdated && place.files !== undefined && mayLiveHere(subject)) return book.remove(subject, modRevision);
     if (isHere ? mayLiveHere(subject) : !isOrderedHere && where.kind !== 'given-up') return;
+    // The record stays too, so that the instance returns to its files if it is declared again.
+    if (filesKeeping(place) !== undefined) return;
     const isWanted = hosts.some(
       (other) => other !== host && book.hosts.isHeld(other) && mayDeclare(book.hosts.declarations.get(other), subject),
     );

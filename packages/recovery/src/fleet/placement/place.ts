@@ -8,6 +8,7 @@
 // A host that is cut off is not asked. Its hold (a lease) runs out in the store only after its agent or its fencing
 // watchdog has ended the instance.
 import { type Millis, parseJson } from '@reknit/base';
+import type { KeptFiles } from '../../model/kept-files.js';
 import type { RunRecord } from '../../model/run-record.js';
 import type { Decisions, Move } from './move-record.js';
 
@@ -38,7 +39,7 @@ export type Whereabouts =
       readonly host: string;
       readonly since: number;
       readonly expected?: true;
-      /** Its host is lost, and this operator lets it move in spite of the restraints that were set. */
+      /** Its host is lost, and this operator lets it move in spite of the restraints that were set, and without its files. */
       readonly resumedBy?: string;
     }
   /** Its end is proven. */
@@ -67,7 +68,7 @@ export interface Place {
   /** The digest of its declaration, and the host for which it stands. Read it with `digestOf`. */
   readonly declared?: { readonly host: string; readonly digest: string };
   readonly where: Whereabouts;
-  /** The incident that reports that every host that could take it declares it otherwise. */
+  /** The incident that reports that its files keep it on a lost host, or that every other host declares it otherwise. */
   readonly stranded?: string;
   /** The order that it was last moved for. */
   readonly order?: MoveOrder | undefined;
@@ -77,6 +78,8 @@ export interface Place {
   readonly move?: Move;
   /** They are on their way with the instance, until its new host has adopted them. */
   readonly decisions?: Decisions | undefined;
+  /** The files that keep it on its host. Read them with `filesKeeping`. */
+  readonly files?: KeptFiles | undefined;
   /** Only a job has this. An older agent passes it on unchanged. */
   readonly runs?: RunRecord | undefined;
 }
@@ -98,6 +101,8 @@ export interface Movable {
   readonly moves: Place['moves'];
   readonly whenCutOff: 'stop' | 'run';
   readonly moveAfterMs?: Millis;
+  /** Its files are declared as shared or disposable. */
+  readonly needsNoFiles?: boolean;
   /** Its endpoint on this host, if other hosts can check its identity there. */
   readonly endpoint?: string;
   /** The digest of its declaration on this host. It moves only between hosts that state the same, or none. */

@@ -4,6 +4,7 @@
 import type { Millis } from '@reknit/base';
 import type { ActOutcome } from '../../model/actions.js';
 import type { Incident } from '../../model/incident.js';
+import type { KeptFiles } from '../../model/kept-files.js';
 import type { RunRecord } from '../../model/run-record.js';
 import type { Asker, Reason } from '../../recover/why-not.js';
 import type { HoldReport } from '../../report/health/evidence.js';
@@ -18,6 +19,8 @@ export interface HostPlacementCallbacks {
   readonly onAway: (subject: string, reason: string, how: 'in order' | 'now') => void;
   /** Its place was here and no longer is, and no planned move is under way that passes the operator's decisions on. */
   readonly onTaken?: (subject: string) => void;
+  /** It has been given to another host, and these files of it are still here. */
+  readonly onFilesLeft?: (subject: string, files: KeptFiles) => void;
   /** Returns why it cannot run here, or undefined if there is room. */
   readonly roomFor: (subject: string) => Promise<string | undefined>;
   readonly tell: (subject: string | undefined, text: string) => void;
@@ -60,6 +63,8 @@ export interface PlacementControl {
   hostOf?(subject: string): string | undefined;
   /** Returns why it must not be started here now, though it may be soon. */
   objectionTo(subject: string): string | undefined;
+  /** Returns the files that keep it on the host that has it, when a quorum last answered. */
+  filesOf?(subject: string): KeptFiles | undefined;
   runsOf?(subject: string): RunRecord | undefined;
   /** Copies the journal's record of a job's runs to the store. Resolves with false if that has to be tried again. */
   shareRuns?(subject: string): Promise<boolean>;

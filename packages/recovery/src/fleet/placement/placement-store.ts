@@ -1,6 +1,7 @@
 // Reads and writes the placement records in the store for one agent. Each round lists the keys and reads the records that
 // have changed. Each write wins or loses as a whole against concurrent writers.
 
+import { sayKeptFiles } from '../../model/kept-files.js';
 import { isNewer } from '../../model/run-record.js';
 import type { CallOptions, Condition, LeaseId, Write } from '../../model/store-client.js';
 import { componentOf } from '../../model/subject.js';
@@ -63,16 +64,19 @@ export class PlacementStore {
   }
 
   /** Says where an instance of another host is, after the word "it". */
-  describe({ subject, where }: Place, declaredHosts: readonly string[]): string {
+  describe({ subject, where, files }: Place, declaredHosts: readonly string[]): string {
     if (where.kind === 'ordered') return `is to run on ${where.to}`;
     if (where.kind === 'given-up') return `is released by ${where.from}; looking for another host`;
     if (where.expected === true) return `is to run on ${where.host}`;
     if (!this.hosts.isHeld(where.host)) return `was last on ${where.host}, whose agent is lost`;
     if (isOrphaned(where.host, this.hosts.records, declaredHosts))
       return `was last on ${where.host}, which no declared host can prove lost; if it is off, run  reknit resume ${subject}`;
+    const stays = files === undefined ? '' : `, and stays there: ${sayKeptFiles(subject, files).text}`;
     if (!mayDeclare(this.hosts.declarations.get(where.host), subject))
-      return `was last on ${where.host}, whose file no longer lets it move`;
-    return this.hosts.leftOn(where.host)?.includes(subject) === false ? `is stopped on ${where.host}` : `runs on ${where.host}`;
+      return `was last on ${where.host}, whose file no longer lets it move${stays}`;
+    return this.hosts.leftOn(where.host)?.includes(subject) === false
+      ? `is stopped on ${where.host}${stays}`
+      : `runs on ${where.host}`;
   }
 
   async look(): Promise<void> {

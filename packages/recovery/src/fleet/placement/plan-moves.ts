@@ -2,9 +2,10 @@
 import type { Millis } from '@reknit/base';
 import type { Asker } from '../../recover/why-not.js';
 import { chooseHost, layoutOf } from './choose-host.js';
-import type { Declarations } from './declarations.js';
+import { type Declarations, lastHostOf, mayDeclare } from './declarations.js';
 import { askerOf, type HostRestraint, whyNotLeave, whyNotTake } from './host-restraint.js';
 import { activeMove, type Place } from './place.js';
+import { whyStaysOnLostHost } from './staying.js';
 
 /** A host that was never there is given the time in which a person starts the next machine. */
 export const FIRST_SEEN_WITHIN_MS: Millis = 60_000;
@@ -45,8 +46,9 @@ export interface PlannedMove {
 
 export interface Stranded {
   readonly place: Place;
-  /** The hosts that declare it otherwise. */
-  readonly differing: readonly string[];
+  readonly reason: string;
+  /** The command that lets it run again. */
+  readonly next: string;
 }
 
 export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
@@ -67,11 +69,18 @@ export function planMoves(question: MovesQuestion): readonly PlannedMove[] {
   });
 }
 
-/** Instances that have to move, and that some host would take but for its other declaration, while none takes them. */
+/** Instances that some host would take, but for their files on a lost host or its other declaration, while none takes them. */
 export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
   const { places, open, restraints = [], declarations = new Map() } = question;
   return places.flatMap((place) => {
     if (isSettled(place, question)) return [];
+    const stays = whyStaysOnLostHost(place);
+    if (stays !== undefined) {
+      const isWanted = place.hosts.some((host) => open.has(host) && mayDeclare(declarations.get(host), place.subject));
+      // An instance that is stopped or paused would not have moved anyway.
+      const isDue = isWanted && hostToLeave({ ...place, moves: 'by itself', files: undefined }, question) !== undefined;
+      return isDue ? [{ place, reason: stays.text, next: stays.next }] : [];
+    }
     const from = hostToLeave(place, question);
     const reasons = place.hosts
       .filter((host) => open.has(host))
@@ -80,8 +89,15 @@ export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
       .filter(({ all }) => all.length === 1 && all[0]?.kind === 'other-declaration')
       .map(({ host }) => host);
     const isStranded = differing.length > 0 && reasons.every(({ all }) => all.length > 0);
-    return isStranded && (from !== undefined || place.where.kind === 'given-up') ? [{ place, differing }] : [];
+    return isStranded && (from !== undefined || place.where.kind === 'given-up') ? [declaredOtherwise(place, differing)] : [];
   });
+}
+
+function declaredOtherwise(place: Place, differing: readonly string[]): Stranded {
+  const [from, next] = [lastHostOf(place.where), `reknit resume ${place.subject}`];
+  const cure = `On one of them, apply the file that ${from} had with  reknit apply -f FILE , or start it as declared there with  ${next}`;
+  const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it differently than ${from} did. ${cure}`;
+  return { place, reason, next };
 }
 
 /** Nearly all places are, and asking every host about each would take a second in a large fleet. */

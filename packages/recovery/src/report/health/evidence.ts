@@ -6,6 +6,7 @@ import type { Said } from '@reknit/base/codes';
 import type { RoleReport } from '../../databases/replication/contract.js';
 import type { BaseFact } from '../../model/base-facts.js';
 import { FRESH_MS } from '../../model/freshness.js';
+import type { KeptFiles } from '../../model/kept-files.js';
 import type { Dropouts } from '../../model/relapses.js';
 import type { Name, OpenSet } from '../../model/report-fields.js';
 import type { RootCause, SubjectNotice } from '../../model/root-cause.js';
@@ -77,6 +78,8 @@ export interface SubjectReport {
   readonly tracedNeeds?: readonly Name[] | undefined;
   /** The host that has it, if it is `elsewhere`. */
   readonly placedOn?: Name | undefined;
+  /** The files that keep it on the host that has it. */
+  readonly files?: KeptFiles | undefined;
   /** It has stopped with its host, although nobody wanted it stopped. */
   readonly isStranded?: boolean | undefined;
   /** The time that is left of its maintenance. */

@@ -1,4 +1,5 @@
 // Says what works now and would not once a host has stopped in order: the store, a shard, a database or a service. It is pure.
+import { sayKeptFiles } from '../../model/kept-files.js';
 import { lacksMajority, type PlacedShard } from '../../state/shard-layout.js';
 import type { HealthCondition } from './condition.js';
 import { deriveConditions } from './derive.js';
@@ -127,6 +128,8 @@ function serviceOutage(name: string, situation: Situation): readonly Outage[] {
   const outage = (why: string): readonly Outage[] => [{ kind: 'service', name, text: `${name} would not serve, because ${why}` }];
   if (losesRecords && singletons.includes(name)) return outage('it is stopped without the store (whenCutOff: stop)');
   if (servesElsewhere) return [];
+  const staying = own.filter(isServing).flatMap(({ subject, files }) => (files ? sayKeptFiles(subject, files).text : []));
+  if (staying.length === here.length) return outage(staying[0]!);
   if (!handsOver) return outage('it serves only here, and is not handed over');
   if (!hasRecords) return outage('it serves only here, and nothing moves without the store');
   const mayTake = ({ name: host, report }: ReportingHost): boolean =>

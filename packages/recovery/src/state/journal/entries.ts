@@ -7,6 +7,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { BaseFact } from '../../model/base-facts.js';
 import type { ExitStatus, PastExit } from '../../model/facts.js';
 import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../../model/incident.js';
+import type { KeptFiles } from '../../model/kept-files.js';
 import { further, isIncident } from '../../model/merge-incidents.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { RunRecord } from '../../model/run-record.js';
@@ -108,6 +109,7 @@ export type JournalEntry =
       readonly budget: RestartBudget;
       readonly slowestStartMs?: Millis;
       readonly runs?: RunRecord | null;
+      readonly files?: KeptFiles;
     }
   | { readonly kind: 'pause'; readonly at: number; readonly scope: string; readonly pause: PauseMark | null }
   | { readonly kind: 'mode'; readonly at: number; readonly scope: string; readonly mark: ModeMark | null }
@@ -117,7 +119,7 @@ export type JournalEntry =
   /** Without `hasFinished`, a halt with `isFinished` sets it, and any other leaves it unchanged. */
   | { readonly kind: 'halt'; readonly subject: string; readonly halt: Halt | null; readonly hasFinished?: boolean }
   /** Whether a movable subject runs on this host, according to the last answer of a quorum. */
-  | { readonly kind: 'placed'; readonly subject: string; readonly isHere: boolean }
+  | { readonly kind: 'placed'; readonly subject: string; readonly isHere: boolean; readonly filesOn?: string | undefined }
   /** In a condensed journal this replaces the lines that recorded the exits. */
   | { readonly kind: 'exits'; readonly subject: string; readonly exits: readonly PastExit[] }
   /** It has passed a soak, so earlier exits no longer count against it. */
@@ -199,8 +201,12 @@ export interface SubjectMemory {
   readonly hasFinished: boolean;
   /** Only a job that has begun has this. */
   readonly runs?: RunRecord | undefined;
+  /** What it has been seen to keep on this host. */
+  readonly files?: KeptFiles | undefined;
   /** This is undefined if the subject cannot move, or if its host is not known yet. */
   readonly isHere: boolean | undefined;
+  /** The other host on which it keeps files, in case the store loses that record. */
+  readonly filesOn?: string | undefined;
   /** A start whose outcome is not known until `process` or `boot` says so. */
   readonly intent: { readonly token: string; readonly at: number } | undefined;
   /** The last process known to be this subject's, unless its end is known. */
@@ -325,7 +331,8 @@ function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] 
   const { mark, budget, slowestStartMs, exits, halt, hasFinished, isHere, intent, process, boot } = known;
   const entries: JournalEntry[] = [{ kind: 'budget', subject, budget, ...(slowestStartMs > 0 ? { slowestStartMs } : {}) }];
   if (known.runs !== undefined) entries.push({ kind: 'budget', subject, budget, runs: known.runs });
-  if (isHere !== undefined) entries.push({ kind: 'placed', subject, isHere });
+  if (known.files !== undefined) entries.push({ kind: 'budget', subject, budget, files: known.files });
+  if (isHere !== undefined) entries.push({ kind: 'placed', subject, isHere, filesOn: known.filesOn });
   if (exits.length > 0) entries.push({ kind: 'exits', subject, exits });
   if (mark !== undefined) entries.push({ kind: 'mark', at: 0, subject, mark });
   if (boot !== undefined) entries.push({ kind: 'living', at: 0, subject, boot });
@@ -355,6 +362,7 @@ export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMem
         budget: entry.budget,
         slowestStartMs: entry.slowestStartMs ?? known.slowestStartMs,
         ...(entry.runs !== undefined && { runs: entry.runs ?? undefined }),
+        ...(entry.files && { files: entry.files }),
       };
     case 'halt':
       return {
@@ -363,7 +371,7 @@ export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMem
         hasFinished: entry.hasFinished ?? entry.halt?.isFinished ?? known.hasFinished,
       };
     case 'placed':
-      return { ...known, isHere: entry.isHere };
+      return { ...known, isHere: entry.isHere, filesOn: entry.filesOn };
     case 'exits':
       return { ...known, exits: entry.exits };
     case 'sound':

@@ -1,0 +1,50 @@
+// Makes the records with which a host places a new instance, and states its own declaration of one. It does no I/O.
+import { keepsHost, UNKNOWN_FILES } from '../../model/kept-files.js';
+import type { HostEvidence } from '../../report/health/evidence.js';
+import { recall } from '../../state/journal/entries.js';
+import type { Journal } from '../../state/journal/journal.js';
+import { withDigest } from './declarations.js';
+import { type Movable, ownerOf, PLACE_FORMAT, type Place, type Whereabouts } from './place.js';
+import { keeperOf, type OwnFiles, withFiles } from './staying.js';
+
+interface OwnHost {
+  readonly host: string;
+  readonly stamp: () => number;
+  readonly journal: Pick<Journal, 'memory'>;
+  readonly files?: OwnFiles;
+  readonly fleet?: { hosts(): readonly HostEvidence[] } | undefined;
+}
+
+/**
+ * An instance that runs here already, because it was not movable before, stays. So does one that has files on any host.
+ * @param emptiest the host that the spread of its component calls for
+ */
+export function firstPlaceOf(
+  movable: Movable,
+  emptiest: string | undefined,
+  { host, stamp, journal, files, fleet }: OwnHost,
+): Place {
+  const { subject, hosts, moves, needsNoFiles } = movable;
+  const { process, filesOn = '' } = recall(journal.memory, subject);
+  const isHere = process !== undefined || keepsHost(files?.of(subject));
+  const remembered = hosts.includes(filesOn) ? { host: filesOn, files: UNKNOWN_FILES } : undefined;
+  const keeper = isHere || needsNoFiles ? undefined : (keeperOf(subject, fleet?.hosts() ?? []) ?? remembered);
+  const home = isHere ? host : (keeper?.host ?? emptiest ?? host);
+  const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
+  return withFiles({ format: PLACE_FORMAT, subject, hosts, moves, where }, keeper?.files, movable);
+}
+
+/** Adds a host's declaration to the record. Only the host that runs the instance sets its endpoint, digest and files. */
+export function withDeclaration(
+  { moveAfterMs: _, endpoint: earlier, ...place }: Place,
+  movable: Movable,
+  { host, files }: OwnHost,
+): Place {
+  const { subject, hosts, moveAfterMs } = movable;
+  const isOwn = ownerOf(place) === host;
+  const endpoint = isOwn ? movable.endpoint : earlier;
+  const patience = moveAfterMs === undefined ? {} : { moveAfterMs };
+  const next = { ...place, hosts, ...patience, ...(endpoint === undefined ? {} : { endpoint }) };
+  const kept = (isOwn ? files?.claim(subject, place.files) : undefined) ?? place.files;
+  return withDigest(withFiles(next, kept, movable), isOwn ? movable.digest : undefined);
+}
