@@ -58,6 +58,7 @@ const TABLE = {
   'packages/drivers/src/redis':
     'tests/peers/redis-adoption tests/peers/redis-driver tests/peers/redis-in-use tests/peers/redis-outside-writes tests/peers/redis-positions',
   'packages/drivers/src/redis/backup': 'tests/peers/redis-backup',
+  'packages/drivers/src/tunnel': 'tests/e2e/database-tunnel',
   'packages/drivers/src/upstreams': 'tests/peers/proxies',
 
   'packages/etcd-api/src': 'etcd-api/codec tests/peers/curl',

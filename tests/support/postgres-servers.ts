@@ -32,8 +32,12 @@ export const PASSWORDS = { POSTGRES_PASSWORD: `sup3r'se:cr\\et "ü`, REPLICATION
 export const isRoot: boolean = process.geteuid?.() === 0;
 export const ACCOUNT = resolveAccount(isRoot ? { user: 'postgres' } : {});
 
-export async function connect(port: number, password: string = PASSWORDS.POSTGRES_PASSWORD): Promise<SqlClient> {
-  const client = new Client({ host: '127.0.0.1', port, user: 'postgres', password });
+export async function connect(
+  port: number,
+  password: string = PASSWORDS.POSTGRES_PASSWORD,
+  host: string = '127.0.0.1',
+): Promise<SqlClient> {
+  const client = new Client({ host, port, user: 'postgres', password });
   client.on('error', () => undefined);
   await client.connect();
   return client;

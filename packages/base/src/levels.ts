@@ -92,6 +92,7 @@ export type Feature =
   | 'restore-room'
   | 'copy-links'
   | 'copy-positions'
+  | 'database-tunnels'
   | 'declared-databases'
   | 'deferred-voters'
   | 'fleet-rollouts'
@@ -170,6 +171,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   'owned-services': 10,
   /** An older agent would run the subscriptions and scheduled jobs of a database that was restored from another. */
   'held-jobs': 11,
+  /** An older agent runs no tunnel, and would not recognise the upstream of a replica that streams through one. */
+  'database-tunnels': 11,
 };
 
 /** The level that this version speaks. */

@@ -15,6 +15,7 @@ export {
   objectionToHeader,
   PAGE_FORMATS,
   type PageFormatName,
+  tunnelPortOf,
 } from './rules.js';
 export type { BackupSettings, DatabaseBackupSettings } from './schema/backup.js';
 export type { ClusterSettings } from './schema/cluster.js';

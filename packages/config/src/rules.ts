@@ -6,6 +6,13 @@ export const isLoopback = (address: string): boolean => /^(localhost|127\.\d+\.\
 /** Other machines cannot reach an agent at a wildcard address. */
 export const isWildcard = (address: string): boolean => /^(0\.0\.0\.0|\[::\]):/.test(address);
 
+/** The ports right after the agent's are those of its metrics, of the dashboard, and of other agents on the same machine. */
+const TUNNEL_PORT_OFFSET = 100;
+
+/** @param agent the `host:port` of the host's agent @param declared `fleet.tunnelPort` */
+export const tunnelPortOf = (agent: string, declared: number | undefined): number =>
+  declared ?? Number(agent.split(':').at(-1)) + TUNNEL_PORT_OFFSET;
+
 export const isInS3 = (to: string): boolean => to.startsWith('s3://');
 
 const HOUR_MS = 3_600_000;

@@ -119,6 +119,15 @@ test('a sentinel runs on every host, has a route without a proxy, and leaves a p
   expect(on('c', both)).toEqual([...on('c', fleetOf()), expect.objectContaining({ name: 'db-sentinel' })]);
 });
 
+test('with tls, the ports include a tunnel on each host of a replicated database', () => {
+  const plain = fleetOf();
+  const tls = { ca: '/ca.pem', cert: '/cert.pem', key: '/key.pem' };
+  const tunnelsIn = (file: ReknitFile) => portUsesIn(file).filter(({ purpose }) => purpose === 'tunnel');
+  expect([tunnelsIn(plain), tunnelsIn({ ...fleetOf({ hosts: ['a'] }), tls })]).toEqual([[], []]);
+  expect(tunnelsIn({ ...plain, tls })).toEqual([{ port: 8046, purpose: 'tunnel', hosts: ['a', 'b'], fromHosts: true }]);
+  expect(tunnelsIn({ ...plain, tls, fleet: { ...plain.fleet!, tunnelPort: 9000 } })).toMatchObject([{ port: 9000 }]);
+});
+
 describe('the proxy', () => {
   test('is a component like one that reknit.yaml declares, and its declaration names no installation', () => {
     const [, proxy] = componentsOn(undefined, fileOf({ cluster: {}, components: { db: DB } }));

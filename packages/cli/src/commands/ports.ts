@@ -10,6 +10,7 @@ const WORDS: Readonly<Record<PortUse['purpose'], readonly [what: string, from: s
   clients: ["clients, and the member's metrics", 'clients, Prometheus, the other machines'],
   peers: ['replication', 'the other machines'],
   agents: ['agents', 'the other machines'],
+  tunnel: ['encrypted replication of the databases', 'the other machines'],
   metrics: ["the agent's metrics", 'Prometheus'],
   component: ['a component', 'its clients'],
 };
@@ -29,7 +30,7 @@ export async function ports({ file, json = false }: { readonly file: string; rea
     hosts.join(', ') || 'this machine',
     hosts.length === 0 && purpose !== 'component'
       ? 'the loopback only'
-      : `${WORDS[keyspace === undefined ? purpose : 'component'][1]}${fromHosts ? ', the other machines' : ''}`,
+      : `${WORDS[keyspace === undefined ? purpose : 'component'][1]}${fromHosts && purpose === 'component' ? ', the other machines' : ''}`,
   ]);
   for (const row of renderTable(['PORT', 'FOR', 'ON', 'FROM'], rows, '  ')) line(row);
   if (addresses.length > 0) line(`\n  The machines: ${addresses.map(({ host, address }) => `${host} ${address}`).join(', ')}`);

@@ -160,8 +160,8 @@ export function roleTable(paint: Paint, conditions: readonly HealthCondition[]):
   // The reason of any other condition is printed, and has these notes.
   const notes = conditions
     .filter(({ state }) => state === 'ok')
-    .flatMap(({ name, differences = [], unreplicated = [] }) =>
-      [...differences, ...unreplicated.map((text) => `a change of primary would lose ${text}`)].map(
+    .flatMap(({ name, notes: own = [], differences = [], unreplicated = [] }) =>
+      [...own, ...differences, ...unreplicated.map((text) => `a change of primary would lose ${text}`)].map(
         (text) => `  ${paint.yellow('note')}  ${name}: ${text}`,
       ),
     );

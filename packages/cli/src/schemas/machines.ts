@@ -136,7 +136,7 @@ export const MACHINE_OUTPUTS = {
   ports: document('reknit ports --json', '', {
     ports: rows({
       port: integer('A TCP port.'),
-      purpose: oneOf(['clients', 'peers', 'agents', 'metrics', 'component']),
+      purpose: oneOf(['clients', 'peers', 'agents', 'tunnel', 'metrics', 'component']),
       component: v.optional(text()),
       keyspace: v.optional(text('The sharded keyspace that clients reach on this port.')),
       fromHosts: v.optional(flag('The other hosts connect to this port of a component, to replicate or for their proxies.')),

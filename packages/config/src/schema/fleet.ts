@@ -3,7 +3,7 @@
 import * as v from 'valibot';
 import { isLoopback, isWildcard } from '../rules.js';
 import { absolute } from './paths.js';
-import { flag, oneOf, text, textOf } from './scalars.js';
+import { flag, oneOf, port, text, textOf } from './scalars.js';
 import { anyMap, convert, field, map, notEmpty, type Output, oneOrMany, type Schema } from './schema.js';
 import { store } from './store.js';
 import { isAddress } from './units.js';
@@ -69,6 +69,10 @@ export const fleet = map(
     insecure: field(flag, 'Agents may talk beyond the loopback without `tls`: authenticated, but not encrypted.', {
       default: false,
     }),
+    tunnelPort: field(
+      port,
+      "With `tls`, the port on which the databases of each host replicate. The default is that of the host's agent plus 100.",
+    ),
     remoteCommands: field(
       flag,
       'Commands such as `restart` and `apply --fleet` reach the other hosts. Whoever has the secret can then change their programs.',

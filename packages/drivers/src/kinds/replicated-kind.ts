@@ -7,6 +7,7 @@ import type { DatabaseUpdate } from '@reknit/recovery/rollout';
 import type { Launch } from '../process/launch.js';
 import type { Account, ServerPasswords } from './declared-passwords.js';
 import type { ComponentKind } from './kind.js';
+import type { PeerPaths } from './peer-paths.js';
 
 export interface ReplicatedInstance<Settings> {
   readonly component: string;
@@ -14,6 +15,8 @@ export interface ReplicatedInstance<Settings> {
   readonly self: Peer;
   /** All peers, including this one. */
   readonly peers: readonly Peer[];
+  /** Without them it connects to its peers directly. */
+  readonly paths?: PeerPaths | undefined;
   /** Whether clients may come through Reknit's proxy, and so appear with the address of a host. */
   readonly hasProxy?: boolean;
   /** Whether clients may find it through a sentinel. */

@@ -5,6 +5,7 @@ import type { BackedUpDriver, Call } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { prepareLaunch } from '../process/launch.js';
 import type { ProcessDriver } from '../process/process-driver.js';
+import type { Database, Encryption, Hosted } from '../tunnel/encryption.js';
 import { KINDS } from './built-in.js';
 import { checkDisks } from './check-disks.js';
 import { type ComparedPasswords, type DeclaredPassword, declaredPasswords } from './declared-passwords.js';
@@ -33,9 +34,17 @@ interface Opened {
 export class ReplicationDrivers {
   readonly #processes: () => ProcessDriver;
   readonly #open: Map<string, Opened> = new Map();
+  readonly #encryption: Encryption | undefined;
 
-  constructor(processes: () => ProcessDriver) {
+  /** @param encryption only a host of a fleet with `tls` has one */
+  constructor(processes: () => ProcessDriver, encryption?: Encryption) {
     this.#processes = processes;
+    this.#encryption = encryption;
+  }
+
+  /** It is called whenever the level of the fleet has risen. */
+  noteLevel(level: number): void {
+    this.#encryption?.noteLevel(level);
   }
 
   /** A running process keeps its own declaration, but learns of new peers at once. */
@@ -100,6 +109,7 @@ export class ReplicationDrivers {
   }
 
   close(): void {
+    this.#encryption?.close(this.#hosted);
     for (const { driver } of this.#open.values()) driver.close();
     this.#open.clear();
   }
@@ -111,6 +121,25 @@ export class ReplicationDrivers {
     const call: Call = { signal: AbortSignal.timeout(ACTIVITY_MS), onProgress: () => undefined };
     return (opened.activity ??= opened.driver.activity?.(call).finally(() => (opened.activity = undefined)));
   }
+
+  /** An instance that is declared no more counts until it has stopped. */
+  #databases(): readonly Database[] {
+    const processes = this.#processes();
+    return processes.subjects.flatMap((subject) => {
+      const { name: component, driver, replication } = processes.declarationOf(subject, 'present').component;
+      const self = replication?.peers.find((peer) => peer.subject === subject);
+      return self === undefined ? [] : { component, driver, self, peers: processes.policy(subject).replication?.peers ?? [] };
+    });
+  }
+
+  readonly #hosted: Hosted = {
+    databases: () => this.#databases(),
+    isRunning: ({ self }) => this.#processes().leaderOf(self.subject) !== undefined,
+    ownerOf: (port) =>
+      this.#processes()
+        .subjects.map((subject) => this.#processes().declarationOf(subject, 'present').component)
+        .find(({ ports, replication }) => ports.includes(port) || replication?.routePort === port)?.name,
+  };
 
   #describe(subject: string, process: 'present' | 'next'): string {
     const processes = this.#processes();
@@ -134,6 +163,7 @@ export class ReplicationDrivers {
       mode,
       self,
       peers,
+      paths: this.#encryption?.pathsOf({ component: component.name, driver: component.driver, self, peers }, this.#hosted),
       hasProxy: proxyPort !== undefined,
       hasSentinel: sentinelPort !== undefined,
       settings: declared.target?.settings,

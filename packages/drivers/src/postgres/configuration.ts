@@ -4,7 +4,9 @@
 import { basename, join } from 'node:path';
 import { attempt, shellWord } from '@reknit/base';
 import type { Peer } from '@reknit/recovery';
+import { isSameEndpoint } from '../endpoint.js';
 import { guardedFs as fs } from '../files/guarded-fs.js';
+import { pathTo } from '../kinds/peer-paths.js';
 import { archiveSettings } from './backup/archive-command.js';
 import { isOn, readSettings, settingsText, type Values } from './config-file.js';
 import { majorOf } from './data-directory.js';
@@ -222,10 +224,20 @@ export function copiesSlots(site: Site): boolean {
   );
 }
 
-export const upstreamOf = ({ layout, instance }: Site, { address, port }: Peer): string =>
+/** Returns the parameters of libpq that lead to the peer. A tunnel admits no second encryption, because it reads the user's name. */
+export const parametersFor = (peer: Peer, path: Pick<Peer, 'address' | 'port'>): Readonly<Record<string, string | number>> => ({
+  host: path.address,
+  port: path.port,
+  ...(!isSameEndpoint(path, peer) && { sslmode: 'disable', gssencmode: 'disable' }),
+});
+
+export const upstreamOf = (
+  { layout, instance }: Site,
+  peer: Peer,
+  path: Pick<Peer, 'address' | 'port'> = pathTo(instance, peer),
+): string =>
   connectionString({
-    host: address,
-    port,
+    ...parametersFor(peer, path),
     user: REPLICATION_USER,
     passfile: passwordFile(layout),
     application_name: slotOf(instance.self),

@@ -3,6 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { Call, Extent, Observation, Peer, Position } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import { isCopiedAlone } from '../kinds/backup-histories.js';
+import { bypassesTunnel, endpointsOf, peerBehind } from '../kinds/peer-paths.js';
 import { askTcp } from '../probes/ask-tcp.js';
 import type { ClosedStandby } from './closed-standby.js';
 import { hasLowerLimits, readUpstream, upstreamOf } from './configuration.js';
@@ -133,7 +134,10 @@ export class Observer {
   }
 
   #peerAt(conninfo: string): Peer | undefined {
-    return this.#site.instance.peers.find((peer) => upstreamOf(this.#site, peer) === conninfo);
+    const { instance } = this.#site;
+    return instance.peers.find((peer) =>
+      endpointsOf(instance, peer).some((path) => upstreamOf(this.#site, peer, path) === conninfo),
+    );
   }
 
   async #primary(status: Status, call: Call): Promise<Process> {
@@ -161,16 +165,18 @@ export class Observer {
     if (status.received !== null || status.replayWait === OUT_OF_WAL) this.#recovered = status.started;
     if (this.#recovered !== status.started) return this.#starting();
     const { receiver, conninfo, hasReceiver } = status;
-    const { peers } = this.#site.instance;
+    const { instance } = this.#site;
     const followed = this.#peerAt(conninfo);
-    const connected = peers.find(({ address, port }) => address === receiver?.host && port === receiver.port);
+    const path = { address: receiver?.host ?? '', port: receiver?.port ?? 0 };
+    const connected = peerBehind(instance, path);
     const { position, extent } = await this.#positions(status, call);
     return {
       role: 'replica',
       position,
       extent,
       upstream: conninfo === '' && !hasReceiver ? undefined : ((followed ?? connected)?.name ?? UNKNOWN),
-      isStreaming: receiver?.status === 'streaming' && followed !== undefined && followed === connected,
+      isStreaming:
+        receiver?.status === 'streaming' && followed !== undefined && followed === connected && !bypassesTunnel(instance, path),
       staysReadOnly: this.#staysReadOnly(),
       ...replayState(status, position?.offset ?? 0),
     };

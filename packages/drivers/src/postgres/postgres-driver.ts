@@ -16,6 +16,7 @@ import type {
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { settingsToRead } from '../kinds/backup-histories.js';
+import { notesOn } from '../kinds/peer-paths.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { expireTail } from '../kinds/saved-tail.js';
 import { accessCheck } from './access-check.js';
@@ -231,7 +232,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
 
   async inspect(call: Call): Promise<Inspection> {
     await this.#expireTail();
-    return this.#parts.inspector.inspect(call);
+    return { ...(await this.#parts.inspector.inspect(call)), ...notesOn(this.#instance, call) };
   }
 
   async activity(call: Call): Promise<DatabaseActivity> {

@@ -2,6 +2,8 @@
 import { type Millis, messageOf } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import { type Call, originOf, type Peer } from '@reknit/recovery';
+import { isSameEndpoint } from '../endpoint.js';
+import { pathTo } from '../kinds/peer-paths.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { isSegment } from './archive/wal-files.js';
 import { usesTls } from './configuration.js';
@@ -21,13 +23,16 @@ export interface Login extends Pick<SessionOptions, 'as' | 'name' | 'keepsReadOn
   readonly withinMs?: Millis;
 }
 
-/** The caller closes the session. */
+/** The caller closes the session. @param to a peer, or an address of this host that clients use */
 export async function openRemote(
   site: Site,
-  { address, port }: Address,
+  to: Peer | Address,
   { call, withinMs = ANSWER_MS, ...login }: Login,
 ): Promise<Session> {
-  const options = { ...login, host: address, port, password: site.password(login.user), isEncrypted: usesTls(site) };
+  const { address, port } = to;
+  const path = 'name' in to ? pathTo(site.instance, to) : to;
+  const isEncrypted = isSameEndpoint(path, to) && usesTls(site);
+  const options = { ...login, host: path.address, port: path.port, password: site.password(login.user), isEncrypted };
   return await Session.open(options, { signal: call.signal, withinMs }).catch((cause: unknown) => {
     const code = codeOf(cause);
     const detailCode: MessageCode | undefined = code === WRONG_PASSWORD ? 'error.password-refused' : undefined;
@@ -41,7 +46,7 @@ export async function openRemote(
 /** Runs the work in a session of its own. */
 export async function withRemote<Result>(
   site: Site,
-  to: Address,
+  to: Peer,
   login: Login,
   work: (session: Session) => Promise<Result>,
 ): Promise<Result> {
@@ -61,7 +66,7 @@ function explain(error: unknown, server: string, user: User, component: string):
 }
 
 /** Returns the user that may read the peer's files. Only a database that version 0.2 still runs needs the superuser for that. */
-export function fileReaderAt(site: Site, peer: Address, call: Call): Promise<User> {
+export function fileReaderAt(site: Site, peer: Peer, call: Call): Promise<User> {
   return withRemote(site, peer, { user: REPLICATION_USER, as: 'wal-sender', call }, async (session) => {
     const granted = await session.query(`select where ${HAS_GRANTS}`, { signal: call.signal, withinMs: ANSWER_MS });
     return granted.length > 0 ? REPLICATION_USER : SUPERUSER;

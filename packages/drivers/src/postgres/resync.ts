@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { type Call, isClearedBy, type Peer } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
+import { pathTo } from '../kinds/peer-paths.js';
 import { describeSavedTail, hasRoomForTail } from '../kinds/saved-tail.js';
 import { hasOtherDisk, moveAsidesOut, shortage } from '../kinds/scratch-disk.js';
 import { saveUnarchived } from './archive/queue.js';
-import { cleanAlterSystem, passwordFile, writePasswords, writeSettings } from './configuration.js';
+import { cleanAlterSystem, parametersFor, passwordFile, writePasswords, writeSettings } from './configuration.js';
 import {
   datasetOf,
   incarnationOf,
@@ -90,8 +91,7 @@ const ANSWER_OFTEN = '--status-interval=1';
 
 const loginAs = (user: User, { site, from }: Resync): string =>
   connectionString({
-    host: from.address,
-    port: from.port,
+    ...parametersFor(from, pathTo(site.instance, from)),
     user,
     dbname: 'postgres',
     passfile: passwordFile(site.layout),

@@ -70,7 +70,7 @@ export class WriteCheck {
     const [, stuck] = await this.#waits(call);
     if (stuck !== undefined) throw new WriteFailure(slowCommit(stuck));
     const login = { user: REPLICATION_USER, as: 'wal-sender', name: NAME, keepsReadOnly: true, call } as const;
-    const session = await openRemote(this.#site, through, login);
+    const session = await openRemote(this.#site, { address: through.address, port: through.port }, login);
     this.#kept = { where, session };
     const identity = `select current_setting('cluster_name') as name, extract(epoch from pg_postmaster_start_time())::text as started`;
     const [own] = await this.#server.query(identity, call);

@@ -1,13 +1,12 @@
 // One connection to a server, which is opened when a command needs it. Nothing is queued or sent again.
 import { messageOf } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
-import type { Peer } from '@reknit/recovery';
 import type { Redis } from 'ioredis';
+import { type Endpoint, textOfEndpoint } from '../endpoint.js';
 import { loadClient } from '../kinds/client-libraries.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
 import { causeOf } from './refusals.js';
 
-export type Endpoint = Pick<Peer, 'address' | 'port'>;
 export type Command = readonly [string, ...string[]];
 
 export interface Login {
@@ -30,9 +29,6 @@ export class RedisError extends Error {
 
 export const failedWith = (error: unknown, ...kinds: readonly RedisError['kind'][]): boolean =>
   error instanceof RedisError && kinds.includes(error.kind);
-
-export const textOfEndpoint = ({ address, port }: Endpoint): string =>
-  `${address.includes(':') ? `[${address}]` : address}:${port}`;
 
 const CONNECT_MS_MAX = 2000;
 

@@ -1,6 +1,7 @@
 // Reads the role and the position of a server from its answer to INFO.
 import type { Observation, Peer, Position } from '@reknit/recovery';
-import { textOfEndpoint } from './connection.js';
+import { type Endpoint, textOfEndpoint } from '../endpoint.js';
+import { bypassesTunnel, peerBehind, type Reaching } from '../kinds/peer-paths.js';
 import { NO_UPSTREAM, type Persistence } from './settings.js';
 
 export type Info = Readonly<Record<string, string | undefined>>;
@@ -44,21 +45,25 @@ export function isVolatile(info: Info, persistence: Persistence): boolean {
   );
 }
 
-export function upstreamOf(info: Info, peers: readonly Peer[]): string | undefined {
+const sourceOf = (info: Info): Endpoint => ({ address: info.master_host ?? '', port: Number(info.master_port) });
+
+export const isStreamingAsWanted = (info: Info, instance: Reaching): boolean =>
+  isStreaming(info) && !bypassesTunnel(instance, sourceOf(info));
+
+export function upstreamOf(info: Info, instance: Reaching): string | undefined {
   if (isPrimary(info) || info.master_port === NO_UPSTREAM[1]) return undefined;
-  const endpoint = { address: info.master_host ?? '', port: Number(info.master_port) };
-  return peerAt(peers, endpoint.address, endpoint.port)?.name ?? textOfEndpoint(endpoint);
+  return peerBehind(instance, sourceOf(info))?.name ?? textOfEndpoint(sourceOf(info));
 }
 
 const peerAt = (peers: readonly Peer[], address: string | undefined, port: number): Peer | undefined =>
   peers.find((peer) => peer.address === address && peer.port === port);
 
-export function roleOf(info: Info, peers: readonly Peer[]): Omit<Observation, 'data'> {
+export function roleOf(info: Info, instance: Reaching): Omit<Observation, 'data'> {
   const common = { incarnation: info.run_id, position: positionOf(info) };
   if (isPrimary(info) && !isLoading(info))
-    return { ...common, role: 'primary', forkedFrom: forkOf(info), replicas: replicasOf(info, peers), synchronous: [] };
+    return { ...common, role: 'primary', forkedFrom: forkOf(info), replicas: replicasOf(info, instance.peers), synchronous: [] };
   const role = isLoading(info) ? 'starting' : 'replica';
-  return { ...common, role, upstream: upstreamOf(info, peers), isStreaming: isStreaming(info) };
+  return { ...common, role, upstream: upstreamOf(info, instance), isStreaming: isStreamingAsWanted(info, instance) };
 }
 
 /** Redis gives the first offset that the earlier history does not have. Without a backlog its offset does not count writes. */

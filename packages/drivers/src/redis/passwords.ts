@@ -2,9 +2,10 @@
 import { attempt, type Millis } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import type { Call } from '@reknit/recovery';
+import { type Endpoint, textOfEndpoint } from '../endpoint.js';
 import type { Account, ComparedPasswords, DeclaredPassword, ServerPasswords } from '../kinds/declared-passwords.js';
 import type { ReplicatedInstance } from '../kinds/replicated-kind.js';
-import { type Connection, type Endpoint, textOfEndpoint } from './connection.js';
+import type { Connection } from './connection.js';
 import { CONFIGURATION_FILE, type DataDirectory } from './data-directory.js';
 import type { Changes, LimitedCalls } from './limited-calls.js';
 import type { Info } from './observation.js';

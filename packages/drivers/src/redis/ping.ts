@@ -1,8 +1,8 @@
 // Asks a server whether it answers at all. It needs no password, because a refusal is an answer too.
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import type { Endpoint } from '../endpoint.js';
 import type { KindResult } from '../kinds/kind.js';
-import type { Endpoint } from './connection.js';
 import { seenWorking } from './main-thread.js';
 
 /** A silent server passes while it computes: a kill would lose its memory, and the same work would stall the next process. */

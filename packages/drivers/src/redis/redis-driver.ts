@@ -18,21 +18,16 @@ import type {
   Volume,
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
+import { type Endpoint, textOfEndpoint } from '../endpoint.js';
 import { isListening } from '../is-listening.js';
 import { settingsToRead } from '../kinds/backup-histories.js';
+import { notesOn, pathTo } from '../kinds/peer-paths.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { discard, installRestored, previewRestore, type Site, setAside } from './backup/directories.js';
 import { RedisBackup } from './backup/redis-backup.js';
-import {
-  type Command,
-  Connection,
-  type Endpoint,
-  failedWith,
-  type Login,
-  textOfEndpoint,
-  unlessUnreachable,
-} from './connection.js';
+import { type Command, Connection, failedWith, type Login, unlessUnreachable } from './connection.js';
 import type { DataDirectory } from './data-directory.js';
+import { explainRefusal } from './explain-refusal.js';
 import { activityOf, INSPECTED_SETTINGS, inspectionOf } from './inspection.js';
 import { InstanceData } from './instance-data.js';
 import { type Changes, LimitedCalls } from './limited-calls.js';
@@ -40,7 +35,7 @@ import {
   type Info,
   isLoading,
   isPrimary,
-  isStreaming,
+  isStreamingAsWanted,
   isVolatile,
   parseInfo,
   positionOf,
@@ -57,8 +52,6 @@ import { DISCONNECT_CLIENTS, StrayClients } from './stray-clients.js';
 
 const OBSERVE_MS_MAX: Millis = 2000;
 const CHANGE_MS_MAX: Millis = 5000;
-/** The primary's host may be lost, and the detach of a failover waits for this. */
-const EXPLAIN_MS_MAX: Millis = 300;
 /** Files are synced, which takes long on a busy disk. */
 const FILES_MS_MAX: Millis = 30_000;
 const COPY_MS_MAX: Millis = 6 * 3_600_000;
@@ -104,12 +97,12 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       if (info === undefined) return { ...(await this.#directory.observe()), role: 'starting' };
       if (!(await this.#isOwn(info))) return { ...(await this.#directory.observe()), role: 'unmanaged' };
       const [data, fault] = await Promise.all([this.#data.observe(info), this.#faultOf(info)]);
-      const { peers, settings } = this.#instance;
+      const { settings } = this.#instance;
       // A call that has ended sends nothing more, and what it had sent on this connection ran before INFO.
       const staysReadOnly = isLast && !isPrimary(info) && info.slave_read_only === '1';
       return {
         ...data,
-        ...roleOf(info, peers),
+        ...roleOf(info, this.#instance),
         fault,
         staysReadOnly,
         isVolatile: isVolatile(info, persistenceOf(settings)),
@@ -191,17 +184,18 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const { copy } = call.clearance ?? {};
       if (copy !== undefined && (copy.role !== 'replica' || copy.incarnation !== info.run_id)) return 'ok';
       await this.#claimFor(dataset, info, changes);
-      const isRepeated = upstreamOf(info, this.#instance.peers) === primary.name;
+      const isRepeated = upstreamOf(info, this.#instance) === primary.name;
       if (!isRepeated) await changes.write(() => this.#data.saveBeforeFollowing(call));
       await changes.write(async () => await this.#data.positions?.expectSource(info, dataset, call.clearance?.source));
       const login = loginOfReplica(dataset, replicationPassword(this.#instance), call);
-      if (isRepeated && isStreaming(info)) return 'ok';
+      if (isRepeated && isStreamingAsWanted(info, this.#instance)) return 'ok';
       await changes.send(['CONFIG', 'SET', 'masteruser', login.user, 'masterauth', login.password]);
       const disconnect = isRepeated ? [] : (this.#strays?.atNewPrimary() ?? []);
+      const path = pathTo(this.#instance, primary);
       // Redis ignores this if it names the present upstream, so a copy that is under way goes on.
-      await changes.send(['REPLICAOF', primary.address, `${primary.port}`], ...disconnect);
+      await changes.send(['REPLICAOF', path.address, `${path.port}`], ...disconnect);
       await changes.send(['CLIENT', 'UNPAUSE']);
-      if (isRepeated) await this.#explainRefusal(primary, login, call);
+      if (isRepeated) await explainRefusal({ primary, path, login }, this.#calls, call);
       return 'ok';
     });
   }
@@ -216,7 +210,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
           detach,
           ...DISCONNECT_CLIENTS,
         );
-      else if (upstreamOf(info, []) !== undefined) await changes.send(detach);
+      else if (upstreamOf(info, this.#instance) !== undefined) await changes.send(detach);
       // A pause would also hold up the stream from the next primary. It ends only now that the waiting writes are gone.
       await changes.send(['CLIENT', 'UNPAUSE']);
     });
@@ -315,7 +309,7 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
       const passwords: string[] = [];
       for await (const { password } of this.#logins()) passwords.push(password);
       const { component, settings: declared } = this.#instance;
-      return inspectionOf({ info, inForce, users, passwords, component, declared });
+      return { ...inspectionOf({ info, inForce, users, passwords, component, declared }), ...notesOn(this.#instance, call) };
     });
   }
 
@@ -482,19 +476,5 @@ export class RedisDriver implements DatabaseDriver<RedisSettings> {
     if (!(await this.#isUsedByOther())) return;
     const used = `${textOfEndpoint(this.#instance.self)} or ${this.#directory.path}`;
     throw new Error(`another server uses ${used}; stop it, or give each instance a port and a directory of its own`);
-  }
-
-  /** A replica only logs that its primary refuses it. Any other failure passes, and shows as a missing stream. */
-  async #explainRefusal(primary: Peer, login: Login, call: Call): Promise<void> {
-    const connection = new Connection(primary, () => [login]);
-    const failure = await this.#calls
-      .within(EXPLAIN_MS_MAX, call, () => connection.send(['PING']))
-      .catch((error: unknown) => error);
-    connection.close();
-    if (!failedWith(failure, 'password')) return;
-    throw new Error(
-      `the server at ${textOfEndpoint(primary)} refuses this replica: it has another password or is not the primary of this dataset; ` +
-        `give all hosts the same ${PASSWORD_VARIABLE}`,
-    );
   }
 }

@@ -80,6 +80,8 @@ const gossip = object({
   names: maybe(record(text)),
   /** Without `tls` this is required beyond the loopback, because gossip is then authenticated but not encrypted. */
   insecure: maybe(flag),
+  /** The port of the tunnel between the databases of all hosts, unless it follows from that of each agent. */
+  tunnelPort: maybe(count),
   /** Whoever has the secret may run commands here from another host. */
   remoteCommands: maybe(flag),
 });

@@ -91,6 +91,10 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const ownPasswords = new OwnPasswords({ components: () => components, passwordsOf: replication.passwordsOf });
   const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
+  const onLevel = (level: number): void => {
+    rememberLevel(config.dataDir, level);
+    replication.noteLevel?.(level);
+  };
   const { engine, rollouts, ...core } = createAgentCore({
     runtime,
     driver: afterFallBack(delayingOrderlyExits(driver, clock), () => void fallBacks.record()),
@@ -99,7 +103,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     observer,
     otherEndpoints: otherUrlsOf(config),
     ...(config.gossip && { host: config.gossip.host ?? hostName, fencingWatchdog }),
-    ...(config.gossip && { onLevel: (level: number) => rememberLevel(config.dataDir, level) }),
+    ...(config.gossip && { onLevel }),
     ...(killSwitch && { killSwitch }),
     settings: settingsOf(config),
     hostName,

@@ -51,7 +51,8 @@ export interface AgentPlatform {
   readonly startServices?: (sources: ServiceSources) => Promise<AgentServices>;
 }
 
-export type DatabaseDrivers = Pick<ReplicationDrivers, 'driverOf' | 'checkDisk' | 'reload' | 'passwordsOf' | 'close'>;
+export type DatabaseDrivers = Pick<ReplicationDrivers, 'driverOf' | 'checkDisk' | 'reload' | 'passwordsOf' | 'close'> &
+  Partial<Pick<ReplicationDrivers, 'noteLevel'>>;
 
 /** What the services may use of the agent. */
 export interface ServiceSources {

@@ -1,5 +1,5 @@
 // Gives the engine the drivers, the fencing watchdogs and the small files of this host's database instances.
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, messageOf, readJson } from '@reknit/base';
 import { ownerMark, type ProcessDriver } from '@reknit/drivers';
@@ -23,6 +23,10 @@ const MEMORY = v.object({
 } satisfies Record<Exclude<keyof RoleMemory, 'watermark'>, v.GenericSchema>);
 /** It changes every second, so it has a file of its own, which a power loss may leave empty. */
 const WATERMARK_FILE = v.object({ watermark: v.optional(WATERMARK) });
+
+/** Returns the keys of the instances that have run here. @param directory that of the components */
+export const rememberedRoles = (directory: string): readonly string[] =>
+  (attempt(() => readdirSync(directory)) ?? []).flatMap((name) => /^(.+)\.role\.json$/.exec(name)?.[1] ?? []);
 
 /** @param directory that of the components */
 export function openReplication(
@@ -87,6 +91,7 @@ export function openReplication(
     rememberBackup: (key, memory) => write(`${key}.backup.json`, memory, `the state of the backup of ${key}`),
     reload: (subject) => drivers.reload(subject),
     passwordsOf: (subject) => drivers.passwordsOf(subject),
+    noteLevel: (level) => drivers.noteLevel?.(level),
     close: () => drivers.close(),
   };
 }

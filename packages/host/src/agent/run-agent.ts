@@ -14,6 +14,7 @@ import { openAgentTls } from './agent-tls.js';
 import { backupLauncher } from './backup/launcher.js';
 import { createAgent, type RunningAgent } from './create-agent.js';
 import type { LoadDashboard } from './dashboard/listener.js';
+import { openEncryption } from './database-encryption.js';
 import { agentConfigPath } from './desired/config-file.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { createWitnessProbe } from './gossip/witness-probe.js';
@@ -70,7 +71,7 @@ export async function runAgent(
         ...checkProcess(),
         ...keptForkProblems(runtime.disk, config.nodes),
       ]),
-      openDatabases: (processes) => new ReplicationDrivers(processes),
+      openDatabases: (processes) => new ReplicationDrivers(processes, openEncryption(config, runtime)),
       launchBackup: backupLauncher(config, runtime.clock),
       channelOf,
       openRoutes: (engine) =>

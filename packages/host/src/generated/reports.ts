@@ -162,6 +162,7 @@ export const OBSERVATION = v.object({
 
 export const INSPECTION = v.object({
   problems: list(v.string()),
+  notes: v.optional(list(v.string())),
   unreplicated: list(v.string()),
   settings: v.record(v.string(), v.string()),
 });

@@ -1,5 +1,5 @@
 // Lists the TCP ports on which the machines of a reknit.yaml listen.
-import { frontsOf } from '@reknit/config';
+import { frontsOf, tunnelPortOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
 import { planLayout, withNodePerHost } from '../cluster/deployment/layout.js';
 import { hostAddressesOf } from '../cluster/fleet/fleet-host.js';
@@ -8,11 +8,11 @@ import { keyspaceListeners, keyspacePortsOf } from '../cluster/store/keyspace-po
 
 export interface PortUse {
   readonly port: number;
-  readonly purpose: 'clients' | 'peers' | 'agents' | 'metrics' | 'component';
+  readonly purpose: 'clients' | 'peers' | 'agents' | 'tunnel' | 'metrics' | 'component';
   readonly component?: string;
   /** The sharded keyspace that clients reach on this port. */
   readonly keyspace?: string;
-  /** The other hosts connect to this port of a component, to replicate or for their proxies. */
+  /** The other hosts connect to this port for a component, to replicate or for their proxies. */
   readonly fromHosts?: true;
   /** The hosts that may listen on it. It is empty without a fleet. */
   readonly hosts: readonly string[];
@@ -27,6 +27,7 @@ export function portUsesIn(file: ReknitFile): readonly PortUse[] {
     ...Object.entries(fleet?.hosts ?? {}).map(
       ([host, address]): PortUse => ({ port: Number(address.split(':').at(-1)), purpose: 'agents', hosts: [host] }),
     ),
+    ...usesOfTunnels(file),
     ...(metricsPort === undefined
       ? []
       : [{ port: metricsPort, purpose: 'metrics', hosts: Object.keys(fleet?.hosts ?? {}) } as const]),
@@ -36,6 +37,15 @@ export function portUsesIn(file: ReknitFile): readonly PortUse[] {
     }),
     ...components.flatMap((component) => usesOfFronts(component, Object.keys(fleet?.hosts ?? {}))),
   ]);
+}
+
+/** With `tls`, each host of a database that has several instances runs a tunnel. */
+function usesOfTunnels({ fleet, tls, components }: ReknitFile): readonly PortUse[] {
+  if (fleet === undefined || tls === undefined) return [];
+  const peers = components.flatMap(({ replication }) => ((replication?.peers.length ?? 0) > 1 ? replication!.peers : []));
+  return Object.entries(fleet.hosts)
+    .filter(([host]) => peers.some((peer) => peer.host === host))
+    .map(([host, agent]) => ({ port: tunnelPortOf(agent, fleet.tunnelPort), purpose: 'tunnel', hosts: [host], ...FROM_HOSTS }));
 }
 
 /** Every host has a proxy and a sentinel, and each host of an instance a route. */

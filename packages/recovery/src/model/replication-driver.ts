@@ -157,6 +157,8 @@ export interface Observation extends FileScan {
 export interface Inspection {
   /** Each names a cause and its cure, such as a failing archive, and makes the component degraded. */
   readonly problems: readonly string[];
+  /** Each says what is not protected and why, such as replication that is not encrypted yet. They change no state. */
+  readonly notes?: readonly string[] | undefined;
   /** For a primary, what a change of primary would lose, for example `the rows of 2 unlogged tables (carts, visits)`. */
   readonly unreplicated: readonly string[];
   /** The settings in force that should be equal on all instances, without secrets. An absent one has its default. */

@@ -20,6 +20,7 @@ import {
 } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, makeDirectory } from '../../files/guarded-fs.js';
 import { historiesIn, laterHistoriesAmong, placeOfHistory } from '../../kinds/backup-histories.js';
+import { pathTo } from '../../kinds/peer-paths.js';
 import { createScratch, USE_SCRATCH } from '../../kinds/scratch-disk.js';
 import type { Login } from '../connection.js';
 import { SNAPSHOT } from '../data-directory.js';
@@ -84,7 +85,12 @@ export class RedisBackup implements BackupDriver, BackupReader {
     const logins: Login[] = [];
     for await (const login of this.#site.logins()) logins.push(login);
     const [owner, completeUntil] = [await this.#owner(), Date.now()];
-    const { token, source, release } = await makeKnownWrite({ self: this.#site.instance.self, replicas, logins }, call);
+    const { instance } = this.#site;
+    const reached = replicas.map((replica): Peer => {
+      const { address, port } = pathTo(instance, replica);
+      return { ...replica, address, port };
+    });
+    const { token, source, release } = await makeKnownWrite({ self: instance.self, replicas: reached, logins }, call);
     const passwords = logins.map(({ password }) => password);
     const onProgress = (text: string): void => {
       release();

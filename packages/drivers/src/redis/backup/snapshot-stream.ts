@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { ChunkReader, type Chunks } from '@reknit/backup/files';
 import type { Millis } from '@reknit/base';
-import type { Endpoint } from '../connection.js';
+import type { Endpoint } from '../../endpoint.js';
 import { parseInfo } from '../observation.js';
 
 export interface SnapshotSource extends Endpoint {

@@ -119,6 +119,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   coded: v.optional(v.object({ whyNoFailover: v.optional(CODE) })),
   unreplicated: v.optional(texts('what a change of primary would lose')),
   differences: v.optional(texts('the settings that differ between the instances')),
+  notes: v.optional(texts('what is not protected and why, such as replication that is not encrypted yet')),
   roles: v.optional(list(ROLE, 'the instances of a database, on all hosts')),
   backup: v.optional(BACKUP_FIGURES),
 });

@@ -28,7 +28,7 @@ const REPLACE_AFTER_MS = 5 * 60_000;
 
 /** @param given the value of --host */
 export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given: string | undefined): FleetHost {
-  const { hosts, listenHost, secretFile, insecure, remoteCommands } = fleet;
+  const { hosts, listenHost, secretFile, insecure, tunnelPort, remoteCommands } = fleet;
   const names = Object.keys(hosts);
   const own = hostname().toLowerCase();
   const host = given ?? names.find((name) => name === own || name === own.split('.')[0]);
@@ -48,6 +48,7 @@ export function hostIn(fleet: Fleet, cluster: ClusterSettings | undefined, given
       seeds,
       names: Object.fromEntries(Object.entries(hosts).map(([name, address]) => [address, name])),
       ...(insecure ? { insecure } : {}),
+      ...(tunnelPort === undefined ? {} : { tunnelPort }),
       ...(remoteCommands === true ? { remoteCommands } : {}),
     },
     seat: { host, address: addressIn(listen) },

@@ -1,5 +1,5 @@
 // Feeds inputs to one role machine and carries out its effects. It decides nothing.
-import { createRedactor, FORMATS, type Millis, messageOf, unreachable } from '@reknit/base';
+import { createRedactor, FORMATS, type Millis, messageOf, newestLevel, unreachable } from '@reknit/base';
 import { codeAndValues, saidBy } from '@reknit/base/codes';
 import { type Clock, sleep, type Timer } from '@reknit/runtime';
 import type { FencingWatchdog } from '../../model/fencing-watchdog.js';
@@ -313,7 +313,8 @@ export class RoleExecutor {
   /** The listing shows both keys at one moment. The record itself is fetched only when it has changed. */
   async #read(component: string): Promise<Results['read']> {
     const { store, level } = this.#ports;
-    if (level.inUse() < LEVEL) await level.look(STORE_CALL);
+    // A new database begins with the features of the level, which may have risen a moment ago.
+    if (level.inUse() < (this.#stored === undefined ? newestLevel() : LEVEL)) await level.look(STORE_CALL);
     if (level.inUse() < LEVEL)
       throw new Error('the fleet still uses the formats of an older version: run  reknit upgrade finish');
     const keys = await store.listKeys('_system', rolePrefix(component), STORE_CALL);

@@ -60,6 +60,8 @@ export interface HealthCondition extends Coded {
   readonly unreplicated?: readonly string[];
   /** One text for each setting whose value in force differs between the instances. */
   readonly differences?: readonly string[];
+  /** What is not protected and why, such as replication that is not encrypted yet. */
+  readonly notes?: readonly string[];
   /** Only the backup of a database has it. */
   readonly backup?: BackupFigures;
 }
@@ -154,11 +156,12 @@ export interface Judgement {
   readonly whyNoFailover?: Said | undefined;
   readonly unreplicated?: readonly string[] | undefined;
   readonly differences?: readonly string[] | undefined;
+  readonly notes?: readonly string[] | undefined;
 }
 
 export function conditionOf(kind: ConditionKind, name: string, judgement: Judgement): HealthCondition {
   const { state, reason, evidenceAt, next, nextOn, outage, refusesWrites, expected, causedBy, roles, whyNoFailover } = judgement;
-  const { unreplicated = [], differences = [] } = judgement;
+  const { unreplicated = [], differences = [], notes = [] } = judgement;
   return {
     id: conditionId(kind, name),
     kind,
@@ -181,6 +184,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
       : { whyNoFailover: whyNoFailover.text, coded: { whyNoFailover: codeAndValues(whyNoFailover) } }),
     ...(unreplicated.length === 0 ? {} : { unreplicated }),
     ...(differences.length === 0 ? {} : { differences }),
+    ...(notes.length === 0 ? {} : { notes }),
   };
 }
 

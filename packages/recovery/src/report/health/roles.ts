@@ -115,25 +115,27 @@ const inspectionsOf = (all: readonly Known[]): readonly (Inspection & { readonly
   );
 
 /** A problem that several instances have is named once. */
-function findingsOf(all: readonly Known[]): readonly string[] {
+function findingsOf(all: readonly Known[], kind: 'problems' | 'notes' = 'problems'): readonly string[] {
   const inspections = inspectionsOf(all);
-  return [...new Set(inspections.flatMap(({ problems }) => problems))].map((text) => {
-    const labels = inspections.filter(({ problems }) => problems.includes(text)).map(({ label }) => label);
+  return [...new Set(inspections.flatMap((each) => each[kind] ?? []))].map((text) => {
+    const labels = inspections.filter((each) => each[kind]?.includes(text)).map(({ label }) => label);
     return `${labels.join(', ')}: ${text}`;
   });
 }
 
-/** Both may be intended, and settings differ during each rollout, so they change no state. */
+/** These may be intended, or are part of each rollout or upgrade, so they change no state. */
 function withNotes(judgement: Judgement, all: readonly Known[], { report }: Known): Judgement {
   const differences = differingSettings(inspectionsOf(all));
   const unreplicated = report.declared.length > 1 ? (report.inspection?.unreplicated ?? []) : [];
   const more = differences.length - DIFFERENCES_SHOWN;
-  const notes = [
+  const notes = findingsOf(all, 'notes');
+  const texts = [
+    ...notes,
     ...differences.slice(0, DIFFERENCES_SHOWN),
     ...(more > 0 ? [say('database.more-differences', { count: more })] : []),
     ...(unreplicated.length === 0 ? [] : [say('database.unreplicated', { data: unreplicated.join(', and ') })]),
   ];
-  return { ...judgement, reason: joined([judgement.reason, ...notes]), differences, unreplicated };
+  return { ...judgement, reason: joined([judgement.reason, ...texts]), differences, unreplicated, notes };
 }
 
 function withPrimary(base: Judgement, all: readonly Known[], primary: Known, roles: readonly InstanceRole[]): Judgement {

@@ -20,7 +20,7 @@ import { endWith, http1Refusal, readSessionVerdict, refuseHttp2, sessionVerdict 
 export interface TlsOptions {
   readonly log: Logger;
   /** The endpoint's name in log lines. */
-  readonly endpoint: 'client' | 'peer' | 'metrics' | 'agent' | 'dashboard';
+  readonly endpoint: 'client' | 'peer' | 'metrics' | 'agent' | 'dashboard' | 'tunnel';
   /** The names and addresses at which others reach it. A renewed certificate that drops one of them is refused. */
   readonly hosts?: readonly string[] | undefined;
 }
@@ -41,7 +41,7 @@ export interface Tls {
   /** Like `secure`, for a session of the `Network`. The socket is handed on paused. */
   acceptSession(socket: Socket, done: (socket: TLSSocket) => void): void;
   /** The counterpart of `acceptSession` for a socket that has connected. The caller sets the time limit. */
-  dialSession(socket: Socket, host: string, done: (socket: TLSSocket) => void): void;
+  dialSession(socket: Socket, host: string, done: (socket: TLSSocket) => void, failed?: (reason: string) => void): void;
   /** Returns the current certificate and authorities, for a connection that the caller makes and Node verifies. */
   dialContext(): SecureContext;
 }
@@ -104,7 +104,7 @@ class TlsEndpoint implements Tls {
   constructor(settings: TlsSettings, { log, endpoint, hosts }: TlsOptions) {
     checkTlsSettings(settings);
     const { clientCertFile, clientKeyFile, crlFile } = settings;
-    const dialsWithIt = clientCertFile === undefined && (endpoint === 'peer' || endpoint === 'agent');
+    const dialsWithIt = clientCertFile === undefined && ['peer', 'agent', 'tunnel'].includes(endpoint);
     const usages: readonly CertificateUsage[] = dialsWithIt ? ['serverAuth', 'clientAuth'] : ['serverAuth'];
     // Peers have the same list of allowed names, and apply it to us.
     const commonNames = endpoint === 'peer' ? settings.allowedCommonNames : undefined;
@@ -128,15 +128,19 @@ class TlsEndpoint implements Tls {
     this.#accept(socket, SESSION, done);
   }
 
-  dialSession(socket: Socket, host: string, done: (socket: TLSSocket) => void): void {
+  dialSession(socket: Socket, host: string, done: (socket: TLSSocket) => void, failed?: (reason: string) => void): void {
     const remoteAddress = remoteAddressOf(socket);
-    const report = firstOnly((reason) => this.#failures.report(`TLS to ${this.#name} failed`, remoteAddress, reason));
+    const report = firstOnly((reason) => {
+      this.#failures.report(`TLS to ${this.#name} failed`, remoteAddress, reason);
+      failed?.(reason);
+    });
     const name = isIP(host) === 0 ? { servername: host } : {};
     // The certificate is judged below, so that the server can be told the reason. Nothing else is sent before that.
     const options = { rejectUnauthorized: false, checkServerIdentity: () => undefined };
     const secured = connect({ socket, secureContext: this.dialContext(), ...name, ...options });
     const onError = (error: Error): void => {
-      report(isHangUp(error) ? 'it ended the handshake; check that it listens with https://' : explainFailure(error));
+      const cure = this.#name === 'tunnel' ? 'another program may have that port' : 'check that it listens with https://';
+      report(isHangUp(error) ? `it ended the handshake; ${cure}` : explainFailure(error));
       secured.destroy();
     };
     secured.on('error', onError).once('secureConnect', () => {
