@@ -2,7 +2,6 @@
 // only those that describe the machine, because the rest may be the keys of a backup or the URL of a pager.
 import { createHash } from 'node:crypto';
 import type { Variables } from '@reknit/base';
-import { isOtherUser } from '@reknit/runtime/node';
 import type { Account } from './accounts.js';
 import type { ProcessComponent } from './component.js';
 
@@ -29,7 +28,8 @@ export const programDigestOf = ({ name, user, command, cwd, env }: ProcessCompon
 export const inheritingFrom =
   (environment: NodeJS.ProcessEnv, withheldFrom?: (programDigest: string) => readonly string[] | undefined): Inherit =>
   ({ ids, programDigest }) => {
-    const withheld = !isOtherUser(ids) ? [] : programDigest === undefined ? undefined : withheldFrom?.(programDigest);
+    const isOwnUser = ids === undefined || ids.uid === process.geteuid?.();
+    const withheld = isOwnUser ? [] : programDigest === undefined ? undefined : withheldFrom?.(programDigest);
     const isPassed = (name: string): boolean => (withheld === undefined ? OF_THE_MACHINE.test(name) : !withheld.includes(name));
     return Object.fromEntries(Object.entries(environment).filter(([name]) => isPassed(name))) as Variables;
   };

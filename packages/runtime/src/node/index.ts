@@ -6,7 +6,7 @@ export { createNodeNetwork, type NodeNetworkOptions } from './network.js';
 export { makeOpenParents } from './open-parents.js';
 export { checkForwardedName, checkOwnName, isDnsName, type NameCheck, waitForName } from './own-name.js';
 export { nodePath, nodeProgram } from './own-node.js';
-export { createNodeProcesses, isOtherUser, supervisionObstacle } from './processes.js';
+export { createNodeProcesses, supervisionObstacle } from './processes.js';
 export { createNodeRandom } from './random.js';
 export { type ReplaceNodeFileOptions, replaceNodeFile } from './replace-file.js';
 export { createNodeRuntime, type NodeRuntimeOptions } from './runtime.js';

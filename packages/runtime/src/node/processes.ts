@@ -40,7 +40,7 @@ export function supervisionObstacle(): { readonly cause: string; readonly cure: 
 const ownIdentity = (): ProcessIdentity =>
   identify(process.pid) ?? { pid: process.pid, startTime: Math.round(performance.timeOrigin) };
 
-export const isOtherUser = (ids: SpawnOptions['ids']): boolean => ids !== undefined && ids.uid !== process.geteuid?.();
+const isOtherUser = (ids: SpawnOptions['ids']): boolean => ids !== undefined && ids.uid !== process.geteuid?.();
 
 function spawnDetached(options: SpawnOptions, onExit: (exit: ProcessExit) => void): ProcessIdentity {
   const given = options.descriptors ?? {};
