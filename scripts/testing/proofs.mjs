@@ -48,6 +48,7 @@ const TABLE = {
   'packages/drivers/src/node': 'drivers/conformance host/agent/agent',
   'packages/drivers/src/owned': 'tests/owners/components',
   'packages/drivers/src/owners': 'tests/owners/adapters',
+  'packages/drivers/src/peers': 'tests/e2e/database-tunnel',
   'packages/drivers/src/postgres':
     'tests/peers/postgres-databases tests/peers/postgres-driver tests/peers/postgres-passwords tests/peers/postgres-scan tests/peers/postgres-settings tests/peers/postgres-used',
   'packages/drivers/src/postgres/archive': 'tests/peers/postgres-archive',
@@ -58,7 +59,6 @@ const TABLE = {
   'packages/drivers/src/redis':
     'tests/peers/redis-adoption tests/peers/redis-driver tests/peers/redis-in-use tests/peers/redis-outside-writes tests/peers/redis-positions',
   'packages/drivers/src/redis/backup': 'tests/peers/redis-backup',
-  'packages/drivers/src/tunnel': 'tests/e2e/database-tunnel',
   'packages/drivers/src/upstreams': 'tests/peers/proxies',
 
   'packages/etcd-api/src': 'etcd-api/codec tests/peers/curl',
@@ -77,6 +77,7 @@ const TABLE = {
   'packages/host/src/agent/observe': 'host/agent/observe/traces tests/peers/prometheus',
   'packages/host/src/agent/passwords': 'tests/e2e/passwords',
   'packages/host/src/agent/remote': 'tests/e2e/dashboard-fleet tests/slow/remote-jobs',
+  'packages/host/src/agent/tunnel': 'tests/e2e/database-tunnel',
   'packages/host/src/auth': 'tests/peers/etcdctl-auth',
   'packages/host/src/backup': 'host/backup/verify-backup tests/e2e/backup-raft',
   'packages/host/src/embedded': 'cli/embed/own-process host/self-heal',

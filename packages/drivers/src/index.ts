@@ -83,6 +83,5 @@ export { listenObstacle } from './proxy/listen-obstacle.js';
 export { frontComponentsOf, isFront, listsOf, proxyOf } from './proxy/proxy-component.js';
 export { type PrimaryAddress, ROUTE_WAIT_MS, waitValueOf } from './proxy/route-protocol.js';
 export { Connection as RedisConnection } from './redis/connection.js';
-export { Encryption } from './tunnel/encryption.js';
 export { upstreamsComponentOf } from './upstreams/files-component.js';
 export { createUpstreamsDriver } from './upstreams/upstreams-driver.js';

@@ -31,6 +31,7 @@ export const OF_FILE: Values = {
   'fleet.secret': ['other-secret'],
   'fleet.store': [{ endpoints: ['etcd-alias:2379'], prefix: 'other/' }],
   'fleet.insecure': [false],
+  'fleet.tunnelPort': [7600],
   'fleet.remoteCommands': [false],
   pages: [
     [{ command: ['true'] }, { webhook: 'http://pager/', resolved: false, headers: { team: 'shop' } }],

@@ -52,7 +52,7 @@ export const fleet = map(
     ),
     listen: field(
       textOf('an IP address without a port, such as 0.0.0.0 or "::"', IP_ADDRESS),
-      'The IP address that agents and members bind instead of their address in `hosts`, such as `0.0.0.0` behind NAT.',
+      'The IP address that agents, members and tunnels bind instead of their address in `hosts`, such as `0.0.0.0` behind NAT.',
       { as: 'listenHost' },
     ),
     secret: field(

@@ -4,10 +4,10 @@ import type { Millis } from '@reknit/base';
 import type { BackedUpDriver, Call, Peer, ReplicationMode } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import type { DatabaseUpdate } from '@reknit/recovery/rollout';
+import type { PeerPaths } from '../peers/peer-paths.js';
 import type { Launch } from '../process/launch.js';
 import type { Account, ServerPasswords } from './declared-passwords.js';
 import type { ComponentKind } from './kind.js';
-import type { PeerPaths } from './peer-paths.js';
 
 export interface ReplicatedInstance<Settings> {
   readonly component: string;

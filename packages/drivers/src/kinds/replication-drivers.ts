@@ -3,9 +3,9 @@
 import { assert, type Millis, ownValue } from '@reknit/base';
 import type { BackedUpDriver, Call } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
+import type { Database, Hosted, PeerEncryption } from '../peers/peer-paths.js';
 import { prepareLaunch } from '../process/launch.js';
 import type { ProcessDriver } from '../process/process-driver.js';
-import type { Database, Encryption, Hosted } from '../tunnel/encryption.js';
 import { KINDS } from './built-in.js';
 import { checkDisks } from './check-disks.js';
 import { type ComparedPasswords, type DeclaredPassword, declaredPasswords } from './declared-passwords.js';
@@ -34,15 +34,13 @@ interface Opened {
 export class ReplicationDrivers {
   readonly #processes: () => ProcessDriver;
   readonly #open: Map<string, Opened> = new Map();
-  readonly #encryption: Encryption | undefined;
+  readonly #encryption: PeerEncryption | undefined;
 
-  /** @param encryption only a host of a fleet with `tls` has one */
-  constructor(processes: () => ProcessDriver, encryption?: Encryption) {
+  constructor(processes: () => ProcessDriver, encryption?: PeerEncryption) {
     this.#processes = processes;
     this.#encryption = encryption;
   }
 
-  /** It is called whenever the level of the fleet has risen. */
   noteLevel(level: number): void {
     this.#encryption?.noteLevel(level);
   }

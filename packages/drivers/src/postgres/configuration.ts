@@ -6,7 +6,7 @@ import { attempt, shellWord } from '@reknit/base';
 import type { Peer } from '@reknit/recovery';
 import { isSameEndpoint } from '../endpoint.js';
 import { guardedFs as fs } from '../files/guarded-fs.js';
-import { pathTo } from '../kinds/peer-paths.js';
+import { pathTo } from '../peers/peer-paths.js';
 import { archiveSettings } from './backup/archive-command.js';
 import { isOn, readSettings, settingsText, type Values } from './config-file.js';
 import { majorOf } from './data-directory.js';

@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { Call, Extent, Observation, Peer, Position } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import { isCopiedAlone } from '../kinds/backup-histories.js';
-import { bypassesTunnel, endpointsOf, peerBehind } from '../kinds/peer-paths.js';
+import { bypassesTunnel, endpointsOf, peerBehind } from '../peers/peer-paths.js';
 import { askTcp } from '../probes/ask-tcp.js';
 import type { ClosedStandby } from './closed-standby.js';
 import { hasLowerLimits, readUpstream, upstreamOf } from './configuration.js';

@@ -16,9 +16,9 @@ import type {
 } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import { settingsToRead } from '../kinds/backup-histories.js';
-import { notesOn } from '../kinds/peer-paths.js';
 import type { DatabaseDriver, ReplicatedInstance } from '../kinds/replicated-kind.js';
 import { expireTail } from '../kinds/saved-tail.js';
+import { notesOn } from '../peers/peer-paths.js';
 import { accessCheck } from './access-check.js';
 import { readActivity } from './activity.js';
 import { Archive } from './archive/archive.js';

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { type Call, isClearedBy, type Peer } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
-import { pathTo } from '../kinds/peer-paths.js';
 import { describeSavedTail, hasRoomForTail } from '../kinds/saved-tail.js';
 import { hasOtherDisk, moveAsidesOut, shortage } from '../kinds/scratch-disk.js';
+import { pathTo } from '../peers/peer-paths.js';
 import { saveUnarchived } from './archive/queue.js';
 import { cleanAlterSystem, parametersFor, passwordFile, writePasswords, writeSettings } from './configuration.js';
 import {

@@ -2,7 +2,7 @@
 import { type Millis, messageOf } from '@reknit/base';
 import type { Call, Peer } from '@reknit/recovery';
 import { type Endpoint, textOfEndpoint } from '../endpoint.js';
-import { NO_TUNNEL } from '../tunnel/tunnel-settings.js';
+import { NO_TUNNEL } from '../peers/wires.js';
 import { Connection, failedWith, type Login } from './connection.js';
 import type { LimitedCalls } from './limited-calls.js';
 import { PASSWORD_VARIABLE } from './settings.js';

@@ -1,7 +1,7 @@
 // Reads the role and the position of a server from its answer to INFO.
 import type { Observation, Peer, Position } from '@reknit/recovery';
 import { type Endpoint, textOfEndpoint } from '../endpoint.js';
-import { bypassesTunnel, peerBehind, type Reaching } from '../kinds/peer-paths.js';
+import { bypassesTunnel, peerBehind, type Reaching } from '../peers/peer-paths.js';
 import { NO_UPSTREAM, type Persistence } from './settings.js';
 
 export type Info = Readonly<Record<string, string | undefined>>;

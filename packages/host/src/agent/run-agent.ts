@@ -14,7 +14,6 @@ import { openAgentTls } from './agent-tls.js';
 import { backupLauncher } from './backup/launcher.js';
 import { createAgent, type RunningAgent } from './create-agent.js';
 import type { LoadDashboard } from './dashboard/listener.js';
-import { openEncryption } from './database-encryption.js';
 import { agentConfigPath } from './desired/config-file.js';
 import { createFencingWatchdog } from './fencing-watchdog.js';
 import { createWitnessProbe } from './gossip/witness-probe.js';
@@ -24,6 +23,7 @@ import { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 import { startNodeServices } from './node-services.js';
 import { channelOf } from './pages.js';
 import { PrimaryRoutes } from './primary-route.js';
+import { openEncryption } from './tunnel/open-encryption.js';
 import { takeGroupStop } from './watchdog.js';
 
 /**

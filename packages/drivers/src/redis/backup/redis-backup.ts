@@ -20,8 +20,8 @@ import {
 } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, makeDirectory } from '../../files/guarded-fs.js';
 import { historiesIn, laterHistoriesAmong, placeOfHistory } from '../../kinds/backup-histories.js';
-import { pathTo } from '../../kinds/peer-paths.js';
 import { createScratch, USE_SCRATCH } from '../../kinds/scratch-disk.js';
+import { pathTo } from '../../peers/peer-paths.js';
 import type { Login } from '../connection.js';
 import { SNAPSHOT } from '../data-directory.js';
 import { discard, disksOf, finishStaging, removeScratch, type Site, scratchFor } from './directories.js';

@@ -12,6 +12,31 @@ export interface PeerPaths {
   notes(call: Call): readonly string[];
 }
 
+export interface Database {
+  readonly component: string;
+  readonly driver: string;
+  readonly self: Peer;
+  readonly peers: readonly Peer[];
+}
+
+/** What runs on this host. */
+export interface Hosted {
+  databases(): readonly Database[];
+  isRunning(database: Database): boolean;
+  /** Returns the component that has declared this port. */
+  ownerOf(port: number): string | undefined;
+}
+
+/** Only a host of a fleet with `tls` has one. */
+export interface PeerEncryption {
+  /** @param hosted it is asked again and again from now on */
+  pathsOf(database: Database, hosted: Hosted): PeerPaths;
+  /** It is called whenever the level of the fleet has risen. */
+  noteLevel(level: number): void;
+  /** The tunnel runs on for as long as a database does. */
+  close(hosted: Hosted): void;
+}
+
 export interface Reaching {
   readonly peers: readonly Peer[];
   readonly paths?: PeerPaths | undefined;

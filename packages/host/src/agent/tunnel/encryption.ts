@@ -3,19 +3,26 @@
 // A new instance uses the tunnel from its first connection, unless the fleet still has an older level. One that has connected in plain
 // text changes over once the level allows it and every peer has answered through the tunnel, because each may become the primary.
 // No instance ever changes back.
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { type Millis, messageOf, speaks } from '@reknit/base';
 import type { CertificateFiles } from '@reknit/config';
+import {
+  type Database,
+  type Endpoint,
+  type Hosted,
+  NO_TUNNEL,
+  type PeerEncryption,
+  type PeerPaths,
+  WIRES,
+} from '@reknit/drivers/peers';
 import type { Call, Peer } from '@reknit/recovery';
 import type { Runtime, Timer } from '@reknit/runtime';
-import type { Endpoint } from '../endpoint.js';
-import type { PeerPaths } from '../kinds/peer-paths.js';
 import { EncryptionMarks, type Mark } from './encryption-marks.js';
 import { knock, NO_ENTRANCE } from './knock.js';
 import { TunnelProcess } from './tunnel-process.js';
-import { type Entrance, NO_TUNNEL } from './tunnel-settings.js';
-import { WIRES } from './wires.js';
+import type { Entrance } from './tunnel-settings.js';
 
 const KEEP_EVERY_MS: Millis = 500;
 /** The tunnels of all hosts start at about the same time, so the first failures mean nothing, and are repeated soon. */
@@ -29,25 +36,12 @@ export interface EncryptionOptions {
   readonly directory: string;
   readonly tls: CertificateFiles;
   readonly host: string;
+  /** The address that this host binds instead of its declared one. */
+  readonly listenHost: string | undefined;
   /** The tunnel of each host of the fleet, including this one. Hosts come and go while the agent runs. */
   tunnels(): ReadonlyMap<string, Endpoint>;
   /** Whether an earlier agent has run this instance. @param key names the component and the peer */
   hasRun(key: string): boolean;
-}
-
-export interface Database {
-  readonly component: string;
-  readonly driver: string;
-  readonly self: Peer;
-  readonly peers: readonly Peer[];
-}
-
-/** What runs on this host. */
-export interface Hosted {
-  databases(): readonly Database[];
-  isRunning(database: Database): boolean;
-  /** Returns the component that has declared this port. */
-  ownerOf(port: number): string | undefined;
 }
 
 interface Trial {
@@ -62,7 +56,7 @@ interface Trial {
 const keyOf = ({ component, self }: Database): string => `${component}.${self.name}`;
 const othersOf = ({ self, peers }: Database): readonly Peer[] => peers.filter(({ name }) => name !== self.name);
 
-export class Encryption {
+export class Encryption implements PeerEncryption {
   readonly #options: EncryptionOptions;
   readonly #marks: EncryptionMarks;
   readonly #process: TunnelProcess;
@@ -87,7 +81,6 @@ export class Encryption {
     this.#keep();
   }
 
-  /** @param hosted it is asked again and again from now on */
   pathsOf(database: Database, hosted: Hosted): PeerPaths {
     this.#hosted = hosted;
     this.#keep();
@@ -99,7 +92,6 @@ export class Encryption {
     };
   }
 
-  /** The tunnel runs on for as long as a database does. */
   close(hosted: Hosted): void {
     this.#hosted = undefined;
     this.#timer?.cancel();
@@ -161,7 +153,7 @@ export class Encryption {
   }
 
   #keepTunnel(databases: readonly Database[], hosted: Hosted): void {
-    const { tls, host, tunnels } = this.#options;
+    const { tls, host, listenHost, tunnels } = this.#options;
     const replicated = databases.filter((database) => othersOf(database).length > 0);
     const marks = replicated.map((database) => this.#marks.of(keyOf(database)));
     const isInUse = marks.includes('encrypted');
@@ -176,6 +168,7 @@ export class Encryption {
     this.#process.keep({
       tls,
       listen,
+      listenHost,
       hosts: [...new Set([...all.values(), ...replicated.flatMap(({ peers }) => peers)].map(({ address }) => address))],
       exits: replicated.map(({ driver, self: { address, port } }) => ({ wire: driver, address, port })),
       entrances: [...entrances, ...this.#undeclared.values()],

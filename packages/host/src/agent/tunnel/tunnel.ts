@@ -3,13 +3,13 @@
 //   replica → entrance on the loopback → TLS → the other host's tunnel → its database
 //
 // The dialling side begins with a line such as `postgres 5432`. All further bytes are those of the database's own protocol.
+
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { type Millis, messageOf, ownValue } from '@reknit/base';
+import { type Endpoint, isSameEndpoint, NO_TUNNEL, textOfEndpoint, WIRES, type Wire } from '@reknit/drivers/peers';
 import type { Logger } from '@reknit/runtime';
 import { createTls, type Tls } from '@reknit/runtime/node';
-import { type Endpoint, textOfEndpoint } from '../endpoint.js';
-import { type Entrance, NO_TUNNEL, type TunnelSettings } from './tunnel-settings.js';
-import { WIRES, type Wire } from './wires.js';
+import { type Entrance, listenersOf, type TunnelSettings } from './tunnel-settings.js';
 
 /** Replicas and agents give up after five seconds, and should learn the reason before. */
 const DIAL_MS: Millis = 4000;
@@ -35,7 +35,7 @@ export class Tunnel {
   /** Open connections stay, whatever changes. A repeated call tries again to listen where that has failed. */
   serve(settings: TunnelSettings | undefined): void {
     this.#settings = settings;
-    const wanted = settings === undefined ? [] : [settings.listen, ...settings.entrances];
+    const wanted = settings === undefined ? [] : listenersOf(settings);
     for (const [where, server] of this.#servers)
       if (!wanted.some((each) => textOfEndpoint(each) === where)) {
         this.#servers.delete(where);
@@ -48,7 +48,8 @@ export class Tunnel {
     const where = textOfEndpoint(at);
     const server = createServer(SOCKET_OPTIONS, (socket) => {
       socket.on('error', () => undefined);
-      const entrance = this.#settings?.entrances.find((each) => textOfEndpoint(each) === where);
+      const reached = { address: socket.localAddress?.replace(/^::ffff:/, '') ?? '', port: at.port };
+      const entrance = this.#settings?.entrances.find((each) => isSameEndpoint(each, reached));
       if (entrance === undefined) this.#accept(socket);
       else void this.#enter(socket, entrance);
     });

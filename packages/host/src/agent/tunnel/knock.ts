@@ -1,8 +1,8 @@
 // Tries the whole way from an entrance to the database behind the other host's tunnel.
+
 import { connect } from 'node:net';
 import type { Millis } from '@reknit/base';
-import type { Endpoint } from '../endpoint.js';
-import type { Wire } from './wires.js';
+import type { Endpoint, Wire } from '@reknit/drivers/peers';
 
 /** The tunnel gives up sooner, and says why. */
 const ANSWER_MS: Millis = 6000;

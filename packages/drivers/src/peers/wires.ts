@@ -1,6 +1,9 @@
 // The little that a tunnel knows of the protocols of PostgreSQL and Redis: the first message of a client, and the form of an error.
 import { REPLICATION_USER } from '../postgres/names.js';
 
+/** It begins each error that says that the way between two tunnels is closed. */
+export const NO_TUNNEL = 'no tunnel to';
+
 export interface Wire {
   /** A first message that a server answers without a password, and without a line in its log. */
   readonly hello: Buffer;

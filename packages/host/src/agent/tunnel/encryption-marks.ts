@@ -1,5 +1,5 @@
 // Remembers for each database instance of this host whether it may still connect to its peers in plain text.
-import { mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
 import { replaceNodeFile } from '@reknit/runtime/node';
@@ -19,7 +19,8 @@ export class EncryptionMarks {
   /** @param hasRun whether an earlier agent has run this instance */
   constructor(file: string, hasRun: (key: string) => boolean) {
     this.#file = file;
-    this.#hasRun = hasRun;
+    // A damaged file must not lead back to plain text.
+    this.#hasRun = existsSync(file) ? () => false : hasRun;
     this.#marks = new Map(Object.entries(readJson(v.record(v.string(), MARK), () => readFileSync(file, 'utf8')) ?? {}));
   }
 

@@ -1,11 +1,11 @@
 // Gives the databases of a fleet with `tls` the tunnel of this host, and the addresses of the others.
 import { join } from 'node:path';
 import { tunnelPortOf } from '@reknit/config';
-import { Encryption } from '@reknit/drivers';
 import type { Runtime } from '@reknit/runtime';
-import type { AgentConfig } from './agent-config.js';
-import { agentDirectory, componentsDirectory } from './agent-files.js';
-import { rememberedRoles } from './replication.js';
+import type { AgentConfig } from '../agent-config.js';
+import { agentDirectory, componentsDirectory } from '../agent-files.js';
+import { rememberedRoles } from '../replication.js';
+import { Encryption } from './encryption.js';
 
 /** It is called before the engine starts, so that only the instances of earlier agents count as existing. */
 export function openEncryption(config: AgentConfig, runtime: Runtime): Encryption | undefined {
@@ -18,6 +18,7 @@ export function openEncryption(config: AgentConfig, runtime: Runtime): Encryptio
     directory: join(agentDirectory(dataDir), 'tunnel'),
     tls,
     host,
+    listenHost: config.gossip?.listenHost?.replace(/^\[|\]$/g, ''),
     hasRun: (key) => existing.includes(key),
     tunnels() {
       const { names, listen, tunnelPort } = config.gossip!;

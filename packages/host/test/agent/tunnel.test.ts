@@ -1,15 +1,18 @@
 // Two real tunnels, with a relay between them that records what a network would see.
 import { once } from 'node:events';
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { WIRES } from '@reknit/drivers/peers';
 import { expect, test } from 'vitest';
-import { type TestCertificate, testAuthority } from '../../../tests/support/certificates.js';
-import { listenOnLoopback } from '../../../tests/support/listen.js';
-import { freePortBlock } from '../../../tests/support/ports.js';
-import { atEnd, scratchDirectory } from '../../../tests/support/scratch.js';
-import { knock } from '../src/tunnel/knock.js';
-import { Tunnel } from '../src/tunnel/tunnel.js';
-import { WIRES } from '../src/tunnel/wires.js';
+import { type TestCertificate, testAuthority } from '../../../../tests/support/certificates.js';
+import { listenOnLoopback } from '../../../../tests/support/listen.js';
+import { freePortBlock } from '../../../../tests/support/ports.js';
+import { atEnd, scratchDirectory } from '../../../../tests/support/scratch.js';
+import { EncryptionMarks } from '../../src/agent/tunnel/encryption-marks.js';
+import { knock } from '../../src/agent/tunnel/knock.js';
+import { Tunnel } from '../../src/agent/tunnel/tunnel.js';
+import { listenersOf } from '../../src/agent/tunnel/tunnel-settings.js';
 
 const address = '127.0.0.1';
 const directory = scratchDirectory();
@@ -27,7 +30,7 @@ interface Choices {
 
 /** The server sends back what it gets. */
 async function openPair({ wire = 'redis', replica = ofReplica, primary = ofPrimary, serverPort }: Choices = {}) {
-  const first = await freePortBlock(3);
+  const first = await freePortBlock(2);
   const [served, seen]: [Socket[], Buffer[]] = [[], []];
   const server = createServer((socket) => served.push(socket.on('error', () => undefined).pipe(socket)));
   const relay = createServer((near) => {
@@ -39,7 +42,13 @@ async function openPair({ wire = 'redis', replica = ofReplica, primary = ofPrima
         .pipe(to);
   });
   const [port, relayPort] = [await listenOnLoopback(server), await listenOnLoopback(relay)];
-  const entrance = { address, port: first + 2, wire, via: { address, port: relayPort }, serverPort: serverPort ?? port };
+  const entrance = {
+    address: '127.128.0.1',
+    port: first,
+    wire,
+    via: { address, port: relayPort },
+    serverPort: serverPort ?? port,
+  };
   const sides = [
     { files: replica, exits: [], entrances: [entrance] },
     { files: primary, exits: [{ address, port, wire }], entrances: [] },
@@ -53,7 +62,7 @@ async function openPair({ wire = 'redis', replica = ofReplica, primary = ofPrima
   });
   await new Promise(setImmediate);
   const dial = (): Socket => {
-    const socket = connect(entrance.port, address);
+    const socket = connect(entrance.port, entrance.address);
     atEnd(() => socket.destroy());
     return socket;
   };
@@ -117,6 +126,29 @@ test('a tunnel that has given up its ports keeps its connections', async () => {
   tunnels[1]!.serve(undefined);
   expect(await ask(dial(), 'two')).toMatch(/^-ERR no tunnel to /);
   expect(await ask(open, 'three')).toBe('three');
+});
+
+test('a tunnel that binds every address opens no second listener for an entrance', () => {
+  const listen = { address: '192.0.2.1', port: 7500 };
+  const entrances = [{ address: '127.128.0.1', port: 7500, wire: 'redis', via: listen, serverPort: 6379 }];
+  const addressesAt = (listenHost?: string) => listenersOf({ listen, listenHost, entrances }).map((each) => each.address);
+  expect([undefined, '10.0.0.1', '0.0.0.0', '::'].map(addressesAt)).toEqual([
+    ['192.0.2.1', '127.128.0.1'],
+    ['10.0.0.1', '127.128.0.1'],
+    ['0.0.0.0'],
+    ['::'],
+  ]);
+});
+
+test('an instance that has run counts as plain, unless it has a mark or the marks are damaged', () => {
+  const file = join(directory, 'marks.json');
+  const open = (): EncryptionMarks => new EncryptionMarks(file, (key) => key !== 'fresh.a');
+  const marks = open();
+  expect(['db.a', 'cache.a', 'fresh.a'].map((key) => marks.of(key))).toEqual(['plain', 'plain', 'new']);
+  marks.set('db.a', 'encrypted');
+  expect(['db.a', 'cache.a'].map((key) => open().of(key))).toEqual(['encrypted', 'plain']);
+  writeFileSync(file, '{"db.a":');
+  expect(open().of('db.a')).toBe('new');
 });
 
 test('a tunnel leads to no other port than that of a database', async () => {
