@@ -14,6 +14,7 @@ let up: Running;
 let endpoints: readonly string[];
 
 const connect = (options: ClientOptions) => createClient({ endpoints, timeoutMs: 30_000, ...options });
+let unproven: unknown;
 const root = (password: string): ClientOptions => ({ auth: { user: 'root', password } });
 
 async function killAndSeeHealed(name: string): Promise<void> {
@@ -27,7 +28,13 @@ beforeAll(async () => {
   up = await bench.begin('-f', 'reknit.yaml', '--data', 'data');
   const { nodes } = JSON.parse(bench.read('data/agent/config.json'));
   endpoints = nodes.map(({ clientUrl }: { clientUrl: string }) => clientUrl);
+  await using stranger = connect({ keyspace: '_system' });
+  unproven = await stranger.put('reknit/controller', '').catch((error: unknown) => error);
   ['user add root:first', 'auth enable'].map(etcdctlAt(endpoints).line);
+});
+
+test('a client could not change `_system` before users were on either', () => {
+  expect(String(unproven)).toMatch(/a change needs the proof of the cluster secret/);
 });
 
 test('a killed member is healed while users are on, and the commands show it without a password', async () => {

@@ -1,6 +1,6 @@
 // The cluster's secret, and the texts of its proof on calls to a member. Members and their callers share these definitions.
 //
-// A caller first sends `?` as its proof. While users are off a member ignores it, as older versions do. Otherwise the member refuses
+// A caller first sends `?` as its proof. A member ignores it on a call that anybody may make. Otherwise the member refuses
 // the call, without any effect, and names a challenge. The caller then sends `CHALLENGE.NONCE.CODE` with every call, where CODE is the
 // HMAC-SHA256 of `provenText` under the secret. No clocks are compared and no quorum is needed.
 import { equalBytes, utf8Encode } from './bytes.js';

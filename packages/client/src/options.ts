@@ -16,7 +16,7 @@ export interface ClientOptions {
   readonly tls?: TlsOptions | undefined;
   /** The client logs in as this user, and again whenever its token has expired. */
   readonly auth?: Credentials | undefined;
-  /** The cluster's secret, for tools that act as the cluster itself. While users are on, its proof opens everything. It is never sent. */
+  /** The cluster's secret, for tools that act as the cluster itself. Its proof opens everything, and a change of `_system` needs it. It is never sent. */
   readonly secret?: ClusterSecret | undefined;
   /** Returns gRPC metadata to add. It is called for each attempt of a call, and for each stream. */
   readonly metadata?: MetadataHook | undefined;

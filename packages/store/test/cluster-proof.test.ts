@@ -1,10 +1,14 @@
-// What the proof of the cluster's secret opens while users are on, and how peers change their secret.
-import { createHmac } from 'node:crypto';
-import { challengeIn, derivedSecret, PROOF_HEADER, PROOF_OFFER, provenText, utf8Encode } from '@reknit/base';
+// What the proof of the cluster's secret opens, and how peers change their secret.
+
+import { challengeIn, derivedSecret, PROOF_HEADER, PROOF_OFFER, utf8Encode } from '@reknit/base';
+import { AlarmAction, AlarmType, createRangeRequest, createTxnRequest } from '@reknit/etcd-api';
 import { describe, expect, test } from 'vitest';
+import { deleting } from '../src/api/concurrency/inner-calls.js';
 import type { MemberOptions } from '../src/index.js';
 import { AuthClient } from './support/auth-calls.js';
+import { KeepAliveClient } from './support/keep-alive-client.js';
 import { requestOf } from './support/messages.js';
+import { AS_AGENT, proofOver } from './support/proofs.js';
 import { IDLE_OBSERVER, SECRET, TestCluster, type TestMember } from './support/test-cluster.js';
 
 const RANGE = '/etcdserverpb.KV/Range';
@@ -21,7 +25,7 @@ function withRoot(options: Partial<MemberOptions> = {}, agentLevel?: number): Te
   client.must('Auth/RoleAdd', { name: 'root' });
   client.must('Auth/UserGrantRole', { user: 'root', role: 'root' });
   const value = utf8Encode(JSON.stringify({ observer: 'agent of a', level: agentLevel }));
-  if (agentLevel !== undefined) client.with(SYSTEM).must('KV/Put', { key: utf8Encode('reknit/agents/1'), value });
+  if (agentLevel !== undefined) client.with(AS_AGENT).must('KV/Put', { key: utf8Encode('reknit/agents/1'), value });
   return cluster;
 }
 
@@ -35,19 +39,12 @@ function withUsers(options: Partial<MemberOptions> = {}): TestCluster {
   return cluster;
 }
 
-let nonces = 0;
-
 function proofFor(member: TestMember, secret: Uint8Array, target: string): Record<string, string> {
   const offer = { [PROOF_HEADER]: PROOF_OFFER };
   const refusal = target.startsWith('POST')
     ? String(member.post('/reknit/unsafe-recovery', {}, offer).body)
     : member.call(RANGE, READ, { metadata: offer }).failure!.message;
-  const challenge = challengeIn(refusal)!;
-  const nonce = String(nonces++).padStart(24, '0');
-  const code = createHmac('sha256', secret)
-    .update(provenText(challenge, nonce, target))
-    .digest('hex');
-  return { [PROOF_HEADER]: `${challenge}.${nonce}.${code}` };
+  return proofOver(challengeIn(refusal)!, secret, target);
 }
 
 const readSystem = (cluster: TestCluster, member: TestMember, proof: Record<string, string>): string | undefined =>
@@ -56,6 +53,59 @@ const readSystem = (cluster: TestCluster, member: TestMember, proof: Record<stri
 /** An empty order is malformed, so status 400 shows that the request has passed the guard. */
 const orderRecovery = (member: TestMember, secret: Uint8Array): number =>
   member.post('/reknit/unsafe-recovery', {}, proofFor(member, secret, 'POST /reknit/unsafe-recovery')).status;
+
+describe('while users are off', () => {
+  const key = utf8Encode('reknit/roles/db');
+  const NEEDS_PROOF = /_system .* needs the proof of the cluster secret; .*REKNIT_SECRET_FILE/;
+  const refusalOf = (cluster: TestCluster, method: string, request: object, metadata: Record<string, string>) =>
+    cluster.settle(cluster.leader().begin(method, request as never, { metadata })).failure?.message;
+
+  test('no call changes `_system` without the proof', () => {
+    const cluster = new TestCluster(1).started();
+    expect(refusalOf(cluster, 'Lease/LeaseGrant', { ID: 7n, TTL: 60 }, AS_AGENT)).toBeUndefined();
+    expect(refusalOf(cluster, 'KV/Put', { key, lease: 7n }, AS_AGENT)).toBeUndefined();
+    const { space } = cluster.leader().member.group('_system')!;
+    const before = space.revision;
+    const leader = { name: key, key, rev: before, lease: 7n };
+    for (const [method, request] of Object.entries({
+      'KV/Put': { key },
+      'KV/DeleteRange': { key },
+      'KV/Txn': { failure: [{ requestTxn: createTxnRequest({ success: [deleting(key)] }) }] },
+      'KV/Compact': { revision: before },
+      'Lease/LeaseGrant': { TTL: 60 },
+      'Lease/LeaseRevoke': { ID: 7n },
+      'Lock/Lock': { name: key, lease: 7n },
+      'Lock/Unlock': { key },
+      'Election/Campaign': { name: key, lease: 7n },
+      'Election/Proclaim': { leader },
+      'Election/Resign': { leader },
+      'Maintenance/Alarm': { action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT },
+    }))
+      expect(refusalOf(cluster, method, request, SYSTEM), method).toMatch(NEEDS_PROOF);
+    expect(new KeepAliveClient(cluster.leader(), { metadata: SYSTEM }).renew(7n).failure?.message).toMatch(NEEDS_PROOF);
+    expect(space.revision).toBe(before);
+  });
+
+  test('the proof of another secret does not open `_system`', () => {
+    const cluster = new TestCluster(1).started();
+    const challenge = challengeIn(refusalOf(cluster, 'KV/Put', { key }, { ...SYSTEM, [PROOF_HEADER]: PROOF_OFFER })!)!;
+    const proof = proofOver(challenge, DERIVED, `_system ${PUT}`);
+    expect(refusalOf(cluster, 'KV/Put', { key }, { ...SYSTEM, ...proof })).toMatch(/does not hold/);
+  });
+
+  test("anybody may read `_system`, and write the clients' keys", () => {
+    const cluster = new TestCluster(1).started();
+    expect(refusalOf(cluster, 'KV/Range', { key }, SYSTEM)).toBeUndefined();
+    expect(refusalOf(cluster, 'KV/Txn', { success: [{ requestRange: createRangeRequest({ key }) }] }, SYSTEM)).toBeUndefined();
+    expect(refusalOf(cluster, 'Maintenance/Alarm', { action: AlarmAction.GET }, SYSTEM)).toBeUndefined();
+    expect(refusalOf(cluster, 'KV/Put', { key }, { 'reknit-keyspace': 'default' })).toBeUndefined();
+  });
+
+  test('`_system` stays open until a rotation has removed the derived secret', () => {
+    for (const secret of [DERIVED, { current: SECRET, accepted: [SECRET, DERIVED] }])
+      expect(refusalOf(new TestCluster(1, { secret }).started(), 'KV/Put', { key }, SYSTEM)).toBeUndefined();
+  });
+});
 
 describe('while users are on', () => {
   test('the proof opens `_system` and unsafe recovery without a quorum', () => {

@@ -5,6 +5,7 @@ import { deriveCluster } from '../src/cluster/identity.js';
 import { beginPart, endPart, PartKind, PEER_PROTOCOL_VERSION, writeAddress } from '../src/peers/frames.js';
 import { decodeHandshake, encodeHandshake, type Introduction, prove } from '../src/peers/handshake.js';
 import { ALL, bytes, callsOf } from './support/etcd-calls.js';
+import { AS_AGENT } from './support/proofs.js';
 import { memberKey, SECRET, TestCluster } from './support/test-cluster.js';
 
 const garbage = new Uint8Array([0xff, 0xff, 0xff]);
@@ -28,7 +29,7 @@ describe('a client cannot end a member', () => {
   it('with attributes of a member that are no attributes', () => {
     const cluster = new TestCluster(1).started();
     const member = cluster.members[0]!;
-    const system = callsOf(cluster, member, { 'reknit-keyspace': '_system' });
+    const system = callsOf(cluster, member, AS_AGENT);
     for (const value of ['not json', 'null', '{"name":7,"clientURLs":"x"}']) {
       system.put({ key: bytes(memberKey(member.member.self.id)), value: bytes(value) });
       expect(system.memberList(true).value?.members).toMatchObject([{ name: '', clientURLs: [] }]);

@@ -25,7 +25,7 @@ import '../../../packages/host/src/backup/verify-backup.js';
 import '../../../packages/host/src/backup/verify-keyspaces.js';
 import { DECLARED, type Restored } from '../world.js';
 import { PLACE, Place } from './place.js';
-import { SoloMember } from './solo-member.js';
+import { SECRET, SoloMember } from './solo-member.js';
 import type { VirtualTime } from './time.js';
 import { type Dial, transportOver } from './transport.js';
 
@@ -159,7 +159,7 @@ export class Backups {
       tell: async (message) => void (isAlive() && onMessage(message)),
       openStorage: async () => this.place.seenFrom(site.name, isAlive),
       connect: ({ endpoints }, keyspace) => {
-        clients.push(createClient({ endpoints, keyspace, transport: transportOver(site.dial, clock) }));
+        clients.push(createClient({ endpoints, keyspace, secret: SECRET, transport: transportOver(site.dial, clock) }));
         return clients.at(-1)!;
       },
       restoreMember: async (file, _signal, work) => {

@@ -1,9 +1,11 @@
 // What the drivers of a virtual agent use in place of sockets and /proc. Answers come on the agent's clock, so a dead agent gets none.
+
 import type { Millis } from '@reknit/base';
 import type { HttpOutcome, NodePlatform } from '@reknit/drivers';
 import type { Instruments, ProbeAnswer } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import type { HostMachine } from './machine.js';
+import { SECRET } from './solo-member.js';
 import type { Question, Store } from './store.js';
 import { transportOver } from './transport.js';
 
@@ -50,6 +52,7 @@ export function platformsOf(host: HostMachine, store: Store, { clock, random }: 
     readEffort: () => ({ ranMs: 0, queuedMs: 0 }),
     lookAt: () => [],
     randomBytes: (length) => random.bytes(length),
+    secret: SECRET,
     transport: transportOver(store.dialFrom(host.name), clock),
   };
   return { instruments, nodes, processes: host.processPlatform() };

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isUint8Array } from 'node:util/types';
 import { checkOptions, type OptionRules, optionRule } from '@reknit/base';
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import {
@@ -42,6 +43,8 @@ export interface ClusterOptions {
    * Clients can create more with `client.keyspaces`.
    */
   readonly keyspaces?: Readonly<Record<string, { readonly shards?: number; readonly replicas?: number }>>;
+  /** The cluster's secret, which a client needs to change `_system`. The default is a random one. */
+  readonly secret?: Uint8Array;
   /** By default nothing is logged. */
   readonly log?: Logger;
 }
@@ -78,6 +81,11 @@ const RULES: OptionRules<ClusterOptions> = {
   protocol: optionRule.oneOf(PROTOCOL_NAMES),
   electionTimeoutMs: optionRule.milliseconds,
   keyspaces: optionRule.object,
+  secret: {
+    expected: 'a Uint8Array that is not empty',
+    accepts: (value) => isUint8Array(value) && value.length > 0,
+    secret: true,
+  },
   log: optionRule.withMethods('an object with a method log(level, message, fields)', ['log']),
 };
 
@@ -128,12 +136,15 @@ class EmbeddedCluster implements LocalCluster {
   readonly #clients: Client[] = [];
   readonly #directory: string | undefined;
 
-  constructor(ports: readonly number[], { storage = 'memory', protocol = 'raft', electionTimeoutMs = 500, log }: ClusterOptions) {
+  constructor(
+    ports: readonly number[],
+    { storage = 'memory', protocol = 'raft', electionTimeoutMs = 500, secret = randomBytes(32), log }: ClusterOptions,
+  ) {
     const size = ports.length / 2;
     const names = Array.from({ length: size }, (_, at) => `n${at + 1}`);
     const shared = {
       cluster: Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${ports[size + at]}`])),
-      secret: randomBytes(32),
+      secret,
       protocol,
       electionTimeoutMs,
       ...(log === undefined ? {} : { log }),

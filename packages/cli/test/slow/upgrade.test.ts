@@ -1,5 +1,8 @@
 // `reknit upgrade` on members in this process. A next format is made up here, and agents that say that they are of several hosts: on one
 // alone the cluster would not wait for the command.
+
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FIRST_RELEASED_LEVEL } from '@reknit/base';
 import { createClient } from '@reknit/client';
@@ -20,10 +23,13 @@ import { ownVersion } from '../../src/version.js';
 
 const next = nextFormats('log');
 const RELEASED = next.released;
+const secret = randomBytes(32);
+const secretFile = join(scratchDirectory(), 'secret');
 let cluster: SupervisedCluster;
 let output = '';
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  writeFileSync(secretFile, secret, { mode: 0o600 });
+  cluster = await startCluster({ nodes: 3, secret });
   await vi.waitUntil(async () => (await levelInUse()) === RELEASED, { timeout: 60_000 });
   await announce('a', { host: 'a' });
   next.learn();
@@ -32,8 +38,10 @@ beforeAll(async () => {
     await node.start();
   }
 });
+afterAll(() => vi.unstubAllEnvs());
 afterAll(() => cluster[Symbol.asyncDispose]());
 beforeEach(() => {
+  vi.stubEnv('REKNIT_SECRET_FILE', secretFile);
   next.learn();
   output = '';
   capture('stdout', (text) => (output += text));
@@ -43,7 +51,7 @@ afterEach(() => vi.restoreAllMocks());
 const levelInUse = async (): Promise<unknown> => (await cluster.client().configuration.show()).level;
 
 async function announce(name: string, record: object): Promise<void> {
-  const client = createClient({ endpoints: cluster.endpoints, keyspace: '_system' });
+  const client = createClient({ endpoints: cluster.endpoints, keyspace: '_system', secret });
   await client.kv.put({ key: `reknit/agents/${name}`, value: JSON.stringify({ observer: `agent of ${name}`, ...record }) });
   client.close();
 }
@@ -147,7 +155,7 @@ test('a member that is down is refused within seconds, unless an upgrade has beg
   const refusedAfterMs = performance.now() - beganAt;
   expect(refusedAfterMs).toBeLessThan(TIMEOUT_MS / 2);
 
-  await using system = createClient({ endpoints: cluster.endpoints, keyspace: '_system' });
+  await using system = createClient({ endpoints: cluster.endpoints, keyspace: '_system', secret });
   const to = { knows: next.level, release: ownVersion() };
   await system.put('reknit/upgrade', JSON.stringify({ from: { knows: RELEASED }, to }));
   let restarted: Promise<unknown> | undefined;

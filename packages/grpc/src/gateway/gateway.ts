@@ -29,8 +29,6 @@ export interface GatewayOptions {
   readonly metadata: readonly string[];
   /** Those of the metadata that a header of the same name sets too. */
   readonly unprefixed?: readonly string[];
-  /** A value of those metadata for which this returns false counts as absent. By default all pass. */
-  readonly passes?: (name: string, value: string) => boolean;
 }
 
 interface GatewayContext extends GatewayOptions {
@@ -205,8 +203,7 @@ class GatewayCall implements CallWire, GatewayReceiver {
   metadata(name: string): string | undefined {
     const { headers } = this.#request.head;
     const plain = this.#context.unprefixed?.includes(name) === true ? headers[name] : undefined;
-    const given = this.#context.metadata.includes(name) ? (headers[`grpc-metadata-${name}`] ?? plain) : undefined;
-    const value = given !== undefined && this.#context.passes?.(name, given) === false ? undefined : given;
+    const value = this.#context.metadata.includes(name) ? (headers[`grpc-metadata-${name}`] ?? plain) : undefined;
     return name === 'authorization' ? (headers.authorization ?? value) : value;
   }
 

@@ -49,8 +49,9 @@ const PING_TIMEOUT: Millis = 20_000;
 
 const GATEWAY_METADATA: readonly string[] = ['authorization', 'token', 'hasleader', 'client-api-version', KEYSPACE_METADATA];
 
-/** `_system` holds commands that agents run, and a web page can reach the gateway. No other keyspace begins with an underscore. */
-const passesGateway = (name: string, value: string): boolean => name !== KEYSPACE_METADATA || !value.startsWith('_');
+/** `_system` holds the records that agents act on, and a web page can reach the gateway. No other keyspace begins with an underscore. */
+const namesSystem = ({ headers }: HttpHead): boolean =>
+  [KEYSPACE_METADATA, `grpc-metadata-${KEYSPACE_METADATA}`].some((name) => headers[name]?.startsWith('_'));
 
 type Headers = HttpResponse['headers'];
 
@@ -86,7 +87,7 @@ export function createClientServer(options: ClientServerOptions): BoundGrpcServe
     receiveBytesMax,
     memoryShare: memoryShare(),
     // If the plain header were ignored, a write that names a keyspace would land in `default`.
-    gateway: { methods: gatewayMethods(), metadata: GATEWAY_METADATA, unprefixed: [KEYSPACE_METADATA], passes: passesGateway },
+    gateway: { methods: gatewayMethods(), metadata: GATEWAY_METADATA, unprefixed: [KEYSPACE_METADATA] },
     streamsMax: settings.streamsMax,
     keepAlive: { ...keepAlive, interval: keepAlive.interval ?? PING_INTERVAL, timeout: keepAlive.timeout ?? PING_TIMEOUT },
     measureHandling: settings.measureHandling,
@@ -129,6 +130,7 @@ function httpRouter({ settings, usersByCertificate }: ClientServerOptions): Http
     // Browsers name the page's origin in every POST and WebSocket. Any page could otherwise write to a member on the user's machine.
     const { origin } = head.headers;
     if (origin !== undefined && !origins.includes('*') && !origins.includes(origin)) return FOREIGN_ORIGIN;
+    if (namesSystem(head)) return SYSTEM_REFUSED;
     return head.commonName !== undefined && usersByCertificate?.() ? COMMON_NAME_IGNORED : { to: 'gateway', path, headers };
   };
 }
@@ -144,6 +146,8 @@ function corsPolicy(origins: readonly string[]): (origin: string | undefined) =>
 }
 
 const hostNameOf = ({ headers }: HttpHead): string => (headers.host ?? '').replace(/:\d*$/, '').replace(/^\[|\]$/g, '');
+
+const SYSTEM_REFUSED: HttpRoute = answer(403, 'the JSON gateway does not serve the keyspace _system: use a gRPC client\n');
 
 const FOREIGN_ORIGIN: HttpRoute = answer(
   403,

@@ -97,20 +97,25 @@ test('the gateway refuses a certificate whose name would make a user', async () 
   expect((await ask(`https://${address}/health`)).status).toBe(200);
 });
 
-test('the gateway passes on a token, and any keyspace but _system', async () => {
+test('the gateway passes on a token and a keyspace', async () => {
   const [address] = await listen({});
   const forOrders = { headers: { 'grpc-metadata-reknit-keyspace': 'orders/7' } };
   expect((await ask(`http://${address}${JSON_PATH}`, forOrders)).body).toBe('{"version":"orders/7"}');
-  const headers = { authorization: 'a.1', 'reknit-keyspace': '_system', 'grpc-metadata-reknit-keyspace': '_system' };
+  const headers = { authorization: 'a.1' };
   expect((await ask(`http://${address}${JSON_PATH}`, { headers })).body).toBe('{"version":"a.1"}');
 });
 
-test('the gateway takes the keyspace from a plain header too, but not _system', async () => {
+test('the gateway takes the keyspace from a plain header too', async () => {
   const [address] = await listen({});
   const seenWith = async (keyspace: string): Promise<string> =>
     (await ask(`http://${address}${JSON_PATH}`, { headers: { 'reknit-keyspace': keyspace } })).body;
   expect(await seenWith('orders')).toBe('{"version":"orders"}');
-  expect(await seenWith('_system')).toBe((await ask(`http://${address}${JSON_PATH}`)).body);
+});
+
+test.each(['reknit-keyspace', 'grpc-metadata-reknit-keyspace'])('the gateway refuses _system in the header %s', async (name) => {
+  const [address] = await listen({});
+  const answer = await ask(`http://${address}${JSON_PATH}`, { headers: { [name]: '_system' } });
+  expect(answer).toMatchObject({ status: 403, body: expect.stringContaining('does not serve the keyspace _system') });
 });
 
 test('the gateway can be turned off', async () => {

@@ -28,7 +28,7 @@ import {
 import { type Coverage, countingLogger } from './coverage.js';
 import type { ClusterPlan } from './plan.js';
 import type { ShardSettings } from './sharded/placement.js';
-import { SimulatedServer } from './simulated-server.js';
+import { SimulatedServer, type UnaryRequest } from './simulated-server.js';
 import type { SimulatedStream } from './simulated-stream.js';
 import type { Violation } from './violation.js';
 
@@ -381,7 +381,7 @@ export class SimulatedMember {
     answer: (response: Uint8Array | Failure) => void,
     reset: () => void,
     timeout?: Millis,
-    token?: string,
+    metadata: UnaryRequest['metadata'] = {},
   ): (() => void) | undefined {
     const life = this.#life;
     if (life.kind !== 'up') return undefined;
@@ -393,7 +393,7 @@ export class SimulatedMember {
       if (this.#open.delete(reset)) answer(response);
     };
     this.machine.arrive(() => {
-      call = life.server.serve(method, { message: request, keyspace, timeout, token }, settle);
+      call = life.server.serve(method, { message: request, keyspace, timeout, metadata }, settle);
     });
     return () => {
       if (this.#open.delete(reset)) this.machine.arrive(() => call?.abandoned());

@@ -9,8 +9,8 @@ export interface UnaryRequest {
   readonly keyspace: string;
   /** The value of `grpc-timeout`. It counts from when the process reads the request. */
   readonly timeout: Millis | undefined;
-  /** The token of a user who has logged in. */
-  readonly token?: string | undefined;
+  /** Any further metadata, such as a user's token or the proof of the secret. */
+  readonly metadata: Readonly<Record<string, string | undefined>>;
 }
 
 export class SimulatedServer {
@@ -30,13 +30,13 @@ export class SimulatedServer {
 
   serve(
     method: Method,
-    { message, keyspace, timeout, token }: UnaryRequest,
+    { message, keyspace, timeout, metadata }: UnaryRequest,
     answer: (response: Uint8Array | Failure) => void,
   ): Call {
     const wire: CallWire = {
       authority: '',
       peer: 'simulated',
-      metadata: (name) => (name === 'reknit-keyspace' ? keyspace : name === 'token' ? token : undefined),
+      metadata: (name) => (name === 'reknit-keyspace' ? keyspace : metadata[name]),
       sendUnary: (first, more = []) => answer(concatBytes([first, ...more])),
       sendMessage: notUnary,
       sendStatus: (failure) => answer(failure ?? notUnary()),

@@ -95,6 +95,7 @@ function send(
       (answer) => later(() => call.settle(outcomeOf(answer))),
       () => later(() => call.settle(BROKEN)),
       timeoutMs,
+      metadata,
     );
     if (cancel === undefined) later(() => call.settle(REFUSED));
     else call.onCancel = () => later(cancel);

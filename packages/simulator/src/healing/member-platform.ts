@@ -5,6 +5,7 @@ import { type Millis, utf8Decode, utf8Encode } from '@reknit/base';
 import type { HttpOutcome, HttpQuestion, LineHandlers, NodePlatform } from '@reknit/drivers';
 import type { HttpResponse } from '@reknit/grpc';
 import { httpHandler } from '@reknit/store';
+import { CLUSTER_SECRET } from '../cluster/simulated-member.js';
 import { type AgentContext, latency, nameAt } from './agent-context.js';
 import { clientTransport } from './client-transport.js';
 import type { SupervisedMember } from './supervised-member.js';
@@ -51,6 +52,7 @@ export function memberPlatform(options: AgentContext): NodePlatform {
     lookAt: () => [],
     randomBytes: (length) => prng.bytes(length),
     transport: clientTransport(options),
+    secret: CLUSTER_SECRET,
   };
 }
 

@@ -146,7 +146,7 @@ export class SimulatedAgent {
       ]),
       store: createEtcdStoreClient(
         supervisedMembers.map(({ name }) => endpointOf(name)),
-        { ...(transport === undefined ? {} : { transport }) },
+        { secret: CLUSTER_SECRET, ...(transport === undefined ? {} : { transport }) },
       ),
       journal: '/agent',
       observer: this.name,

@@ -178,7 +178,7 @@ function answerTxn(member: ApiMember, { header, txn, tooLarge }: TxnAnswer, cont
   else servingInSlices(member, { step: () => rest.step() && answer(), cancel: () => rest.cancel() }, context, reply);
 }
 
-const isReadOnly = (request: TxnRequest): boolean => [...request.success, ...request.failure].every(readsOnly);
+export const isReadOnly = (request: TxnRequest): boolean => [...request.success, ...request.failure].every(readsOnly);
 
 const readsOnly = (operation: RequestOp): boolean =>
   operation.requestRange !== undefined || (operation.requestTxn !== undefined && isReadOnly(operation.requestTxn));

@@ -5,7 +5,7 @@ import { EtcdErrors } from '../errors.js';
 import { authMethods } from './auth/auth-service.js';
 import { guarded } from './auth/guards.js';
 import type { GuardedMember } from './auth/missed-enabling.js';
-import { onlyWithProof } from './auth/private-store.js';
+import { guardedAsPrivate, guardedForSystem } from './auth/proof-guards.js';
 import { clusterMethods } from './cluster.js';
 import { OpenCalls } from './concurrency/open-calls.js';
 import { configurationMethods } from './configuration.js';
@@ -80,8 +80,8 @@ export function servicesOf(member: GuardedMember & IdentifiedMember & { readonly
   for (const [path, method] of services) services.set(path, guarded(member, path, method));
   const gate = new FormingGate(member);
   for (const [path, method] of services) services.set(path, gate.before(path, method));
-  if (member.options.isPrivate === true)
-    for (const [path, method] of services) services.set(path, onlyWithProof(member, path, method));
+  const withProof = member.options.isPrivate === true ? guardedAsPrivate : guardedForSystem;
+  for (const [path, method] of services) services.set(path, withProof(member, path, method));
   // Health is open to everybody.
   for (const [path, method] of healthMethods(member, services)) services.set(path, method);
   return services;

@@ -1,10 +1,12 @@
 // etcd's KV service as a client sees it, through encoded messages, on one member and on the followers of three.
+
 import { createCompare, createRequestOp, createTxnRequest, type RangeRequest } from '@reknit/etcd-api';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ReadLimit } from '../../../mvcc/src/read-limit.js';
 import { ALL, bytes, callsOf, clusterWithClient, type EtcdCalls, text } from '../support/etcd-calls.js';
 import { requestOf } from '../support/messages.js';
 import { get, nested, put, remove } from '../support/operations.js';
+import { AS_AGENT } from '../support/proofs.js';
 import { TestCluster } from '../support/test-cluster.js';
 
 const invalid = (message: string) => ({ code: 3, message: `etcdserver: ${message}` });
@@ -122,7 +124,7 @@ describe.each([1, 3])('KV on a cluster of %i', (size) => {
 
     it('of the records that Reknit itself keeps is as large as ever, whatever clients may write', () => {
       const small = new TestCluster(1, { requestBytesMax: 2000 }).started();
-      const system = callsOf(small, small.leader(), { 'reknit-keyspace': '_system' });
+      const system = callsOf(small, small.leader(), AS_AGENT);
       expect(system.put({ key: bytes('incident'), value: new Uint8Array(100_000) }).failure).toBeUndefined();
       expect(system.put({ key: bytes('incident'), value: new Uint8Array(2_000_000) }).failure).toEqual(
         invalid('request is too large'),

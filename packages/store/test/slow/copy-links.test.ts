@@ -1,10 +1,12 @@
 // Snapshots travel on sessions of their own, at a pace that follows the event loops of both ends.
+
 import type { Session } from '@reknit/runtime';
 import { describe, expect, it } from 'vitest';
 import type { MemberOptions } from '../../src/index.js';
 import { decodeHandshake } from '../../src/peers/handshake.js';
 import { ShardedCluster } from '../shards/sharded-cluster.js';
 import { bytes, callsOf } from '../support/etcd-calls.js';
+import { AS_AGENT } from '../support/proofs.js';
 import { TestCluster, type TestMember } from '../support/test-cluster.js';
 
 const MIB = 1024 * 1024;
@@ -87,8 +89,7 @@ describe('the session of a snapshot', () => {
     let slowest = 0;
     for (let round = 0; round < 3; round++) {
       const began = cluster.world.now;
-      const metadata = { 'reknit-keyspace': '_system' };
-      expect(cluster.settle(sender.begin('KV/Put', { key: bytes('probe') }, { metadata })).failure).toBeUndefined();
+      expect(cluster.settle(sender.begin('KV/Put', { key: bytes('probe') }, { metadata: AS_AGENT })).failure).toBeUndefined();
       cluster.until(() => applied(receiver) >= applied(sender), 'the write has reached the receiver');
       slowest = Math.max(slowest, cluster.world.now - began);
     }

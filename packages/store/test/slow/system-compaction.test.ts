@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { KEYSPACE_METADATA } from '../../src/api/context.js';
 import { SYSTEM_REVISIONS_KEPT } from '../../src/housekeeping/housekeeping.js';
 import { bytes } from '../support/etcd-calls.js';
 import { requestOf } from '../support/messages.js';
+import { writingTo } from '../support/proofs.js';
 import { TestCluster } from '../support/test-cluster.js';
 
 const PUT = requestOf('KV/Put', { key: bytes('reknit/canary/n1'), value: bytes('v') });
@@ -11,7 +11,7 @@ it('every member compacts _system without being asked to, and keeps the history 
   const cluster = new TestCluster(3).started();
   for (const keyspace of ['_system', 'default'])
     for (let batch = 0; batch < SYSTEM_REVISIONS_KEPT / 100 + 2; batch++) {
-      const metadata = { [KEYSPACE_METADATA]: keyspace };
+      const metadata = writingTo(keyspace);
       const answers = Array.from({ length: 100 }, () => cluster.leader().call('/etcdserverpb.KV/Put', PUT, { metadata }));
       for (const answer of answers) expect(cluster.settle(answer).failure).toBeUndefined();
     }

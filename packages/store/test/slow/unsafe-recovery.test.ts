@@ -8,6 +8,7 @@ import { ShardedCluster } from '../shards/sharded-cluster.js';
 import { change } from '../support/changes.js';
 import { bytes, callsOf } from '../support/etcd-calls.js';
 import { describeOverProtocols } from '../support/over-protocols.js';
+import { writingTo } from '../support/proofs.js';
 import { SECRET, TestCluster, type TestMember } from '../support/test-cluster.js';
 
 const PATH = '/reknit/unsafe-recovery';
@@ -25,7 +26,7 @@ function orderFor(report: HoldingsReport, change: { readonly secret?: Uint8Array
 function bereft(keyspace = 'default'): { cluster: TestCluster; survivor: TestMember } {
   const cluster = keyspace === 'default' ? new TestCluster(3).started() : new ShardedCluster(3).create(1);
   for (let at = 0; at < 10; at++)
-    callsOf(cluster, cluster.leader(), { 'reknit-keyspace': keyspace }).put({ key: bytes(`k${at}`), value: bytes('old') });
+    callsOf(cluster, cluster.leader(), writingTo(keyspace)).put({ key: bytes(`k${at}`), value: bytes('old') });
   cluster.run(500);
   const survivor = cluster.follower();
   for (const member of cluster.members) if (member !== survivor) member.machine.kill();

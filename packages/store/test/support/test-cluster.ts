@@ -1,6 +1,7 @@
 // Whole members on simulated machines, driven from outside in virtual time: start, call the API in its real bytes, break
 // things, look. The same seed gives the same run.
-import { concatBytes, utf8Encode } from '@reknit/base';
+
+import { challengeIn, concatBytes, currentSecret, utf8Encode } from '@reknit/base';
 import type { SnapshotContent } from '@reknit/etcd-snapshot';
 import type { CallContext, Failure, HttpResponse, Services } from '@reknit/grpc';
 import { type LoadOutcome, type MemoryPagesHome, memoryPagesHome } from '@reknit/mvcc';
@@ -28,6 +29,7 @@ import {
   writeRestoredRecord,
 } from '../../src/index.js';
 import { pathOf, type RequestOf, requestOf } from './messages.js';
+import { AS_AGENT, proofOver } from './proofs.js';
 
 export { memberKey };
 
@@ -220,6 +222,14 @@ export class TestMember {
   }
 
   call(path: string, request: Uint8Array, options: CallOptions = {}): Answer {
+    const answer = this.#callOnce(path, request, options);
+    const challenge = options.metadata === AS_AGENT ? challengeIn(answer.failure?.message ?? '') : undefined;
+    if (challenge === undefined) return answer;
+    const proof = proofOver(challenge, currentSecret(this.#options.secret), `_system ${path}`);
+    return this.#callOnce(path, request, { ...options, metadata: { ...AS_AGENT, ...proof } });
+  }
+
+  #callOnce(path: string, request: Uint8Array, options: CallOptions): Answer {
     const answer = new Answer();
     const method = (options.services ?? SERVICES.get(this.member))?.get(path);
     if (method?.kind !== 'unary') throw new Error(`no unary method ${path}`);

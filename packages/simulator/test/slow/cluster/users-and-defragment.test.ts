@@ -47,7 +47,8 @@ class User {
       done(result.message);
     };
     const member = members[prng.below(members.length)]!;
-    if (!member.call(`/etcdserverpb.${method}`, bytes, 'default', answer, () => done('reset'), 1000, this.#token)) done('down');
+    if (!member.call(`/etcdserverpb.${method}`, bytes, 'default', answer, () => done('reset'), 1000, { token: this.#token }))
+      done('down');
   }
 }
 

@@ -17,6 +17,8 @@ const REFUSALS = {
     'reknit: while authentication is enabled, this needs the proof of the cluster secret, whatever the user; use the reknit command',
   private:
     "reknit: this is the private store of a deployment, so it needs the proof of the cluster secret; use the reknit command as the agent's user, or add  cluster:  to reknit.yaml to open it",
+  systemChange:
+    "reknit: the keyspace _system holds the records of the cluster, so a change needs the proof of the cluster secret; use the reknit command as the agent's user, or name the secret's file in REKNIT_SECRET_FILE (in the library, pass the option secret)",
   unsure:
     'reknit: this member cannot tell whether authentication is enabled until it has caught up with a leader, so this needs the proof of the cluster secret; use the reknit command',
   wrong: "reknit: the proof of the cluster secret does not hold; compare the secret file with the member's --secret-file",
@@ -57,6 +59,8 @@ export function passesInDoubt({ options }: ApiMember, context: CallContext): boo
 }
 
 export const PRIVATE: Failure = { code: Status.permissionDenied, message: REFUSALS.private, detailCode: NEEDS_SECRET };
+
+export const SYSTEM_CHANGE: Failure = { code: Status.permissionDenied, message: REFUSALS.systemChange, detailCode: NEEDS_SECRET };
 
 export const UNSURE: Failure = { code: Status.unavailable, message: REFUSALS.unsure, detailCode: NEEDS_SECRET };
 

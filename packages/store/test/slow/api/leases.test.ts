@@ -12,6 +12,7 @@ import { keepAliveHandler } from '../../../src/api/lease/keep-alive.js';
 import { bytes, callsOf, clusterWithClient, text } from '../../support/etcd-calls.js';
 import { KeepAliveClient } from '../../support/keep-alive-client.js';
 import { describeOverProtocols } from '../../support/over-protocols.js';
+import { AS_AGENT } from '../../support/proofs.js';
 import { TestCluster } from '../../support/test-cluster.js';
 
 describeOverProtocols('LeaseGrant', () => {
@@ -129,7 +130,7 @@ describeOverProtocols('LeaseTimeToLive', () => {
 describeOverProtocols('LeaseLeases', () => {
   it('lists all leases, of its own keyspace only', () => {
     const { cluster, calls } = clusterWithClient(3);
-    const system = callsOf(cluster, cluster.follower('_system'), { 'reknit-keyspace': '_system' });
+    const system = callsOf(cluster, cluster.follower('_system'), AS_AGENT);
     for (const ID of [7n, 8n]) calls.grant({ ID, TTL: 60 });
     system.grant({ ID: 9n, TTL: 60 });
     for (const member of cluster.members) {

@@ -1,8 +1,10 @@
 // etcd's Watch as a client sees it, on one member and on a follower of three.
+
 import { createPutRequest, createRequestOp } from '@reknit/etcd-api';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { WATCH_LIMITS, watchHandler } from '../../../src/api/watch/watch-service.js';
 import { ALL, bytes, callsOf, type EtcdCalls } from '../../support/etcd-calls.js';
+import { AS_AGENT } from '../../support/proofs.js';
 import { TestCluster, type TestMember } from '../../support/test-cluster.js';
 import { WatchClient } from '../../support/watch-client.js';
 
@@ -115,7 +117,7 @@ describe.each([1, 3])('Watch on a cluster of %i', (size) => {
       system.create({ key: bytes('a') });
       client.create({ key: bytes('a') });
       put('a', 'mine');
-      callsOf(cluster, member, { 'reknit-keyspace': '_system' }).put({ key: bytes('a'), value: bytes('system') });
+      callsOf(cluster, member, AS_AGENT).put({ key: bytes('a'), value: bytes('system') });
       settle();
       expect(client.news()).toEqual(['0 created', '0 put a=mine@2']);
       expect(system.news()).toEqual(['0 created', expect.stringMatching(/^0 put a=system@/)]);
