@@ -50,10 +50,11 @@ const CLIENT = '$(pgrep -f "^docker run")';
 const AGENTS = '$(pgrep -f "[-]-config /srv/site")';
 
 describe.each(['root', 'operator'] as const)('as %s', (user) => {
-  test('one container runs after a crash, a restart and a deploy, and none after down', async () => {
-    const command = 'docker run --name worker -v /data app sleep';
+  test('one container runs after a crash, a restart and a deploy, and all keep their files', async () => {
+    const command = 'docker run --name worker --restart always -v /data app sleep';
     let id = await up({ command: `${command} 1001` }, user);
-    await machine.run(`docker exec ${id} touch /data/kept; kill -KILL ${CLIENT}`);
+    const first = id;
+    await machine.run(`docker exec ${id} touch /data/kept /notes; kill -KILL ${CLIENT}`);
     id = await theOneAfter(id);
     await reknit('restart worker');
     id = await theOneAfter(id);
@@ -62,12 +63,58 @@ describe.each(['root', 'operator'] as const)('as %s', (user) => {
     id = await theOneAfter(id);
     expect(await machine.run(`docker inspect --format '{{.Args}}' ${id}`)).toBe('[1002]');
 
-    await reknit('down');
-    expect(await containers('--all')).toEqual([]);
+    expect(await reknit('down')).toContain(`docker cp worker-kept-${id}:PATH`);
+    const kept = await containers('--all');
+    const format = '{{.Name}} {{.State.Status}} {{.HostConfig.RestartPolicy.Name}}';
+    const states = await machine.run(`docker inspect --format '${format}' ${kept.join(' ')}`);
+    expect(states.split('\n')).toEqual(kept.map((each) => `/worker-kept-${each} exited no`));
+    expect(kept).toHaveLength(4);
+    expect(await machine.run(`docker diff worker-kept-${first}`)).toContain('A /notes');
     expect(await machine.run('find /var/lib/docker/volumes -name kept -delete -print')).toContain('kept');
     expect(await machine.run('docker ps --format {{.Names}}')).toBe('stranger');
   });
+
+  test('the fencing watchdog ends the container of a singleton before another host starts one', async () => {
+    prefix = `${user === 'root' ? '' : AS_OPERATOR} env REKNIT_WATCHDOG=off`;
+    const hosts = { a: '127.0.0.1:7400', b: '127.0.0.2:7400' };
+    const fleet = { hosts, secret: 'secret', store: { endpoints: ['127.0.0.1:2379'] } };
+    const worker = { command: 'docker run --restart always app sleep 1001', stop: { grace: '1s' } };
+    await machine.write('/srv/site/reknit.yaml', JSON.stringify({ fleet, components: { worker } }));
+    await machine.run(`cd /srv/site; rm -rf .reknit a b; (umask 077; head -c 32 /dev/urandom >secret); chown -R ${user} .`);
+    onTestFinished(async () => {
+      await machine.try(
+        `pkill -KILL -f '/srv/sit[e]|store-dat[a]'; docker ps -aq --filter label=reknit.start | xargs -r docker rm -f`,
+      );
+    });
+    await reknit('node --data-dir $(mktemp -u /tmp/store-data-XXXX) >/dev/null 2>&1 & true');
+    await Promise.all(Object.keys(hosts).map((host) => reknit(`up -f reknit.yaml --host ${host} --data ${host} --detach`)));
+    const id = await theOneAfter();
+    expect(await machine.run(`docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' ${id}`)).toBe('no');
+    await machine.run(`kill -STOP $(pgrep -f "[-]-config $(dirname $(dirname $(find /srv/site -name '*.containers.json')))/")`);
+    await expect.poll(async () => (await containers()).filter((each) => each !== id), PACE).toHaveLength(1);
+    const [next = '', ...others] = await containers();
+    expect(others).toEqual([]);
+    const times = await machine.run(`docker inspect -f '{{.State.FinishedAt}}' ${id}; docker inspect -f '{{.Created}}' ${next}`);
+    const [endedAt, nextAt] = times.split('\n').map(Date.parse);
+    expect(endedAt).toBeLessThan(nextAt!);
+  });
 });
+
+test.each(['--name worker', '--init'])(
+  'a crash loop with %s leaves few containers, among them the one with files',
+  async (option) => {
+    await machine.run('rm -rf /srv/switch; mkdir /srv/switch');
+    const script = 'date >/started; mktemp; echo >>/switch/starts; until test -e /switch/crash; do sleep 0.1; done; exit 1';
+    const id = await up({
+      command: ['docker', 'run', ...option.split(' '), '-v', '/srv/switch:/switch', 'app', 'sh', '-c', script],
+    });
+    await machine.run(`docker exec ${id} touch /notes; touch /srv/switch/crash`);
+    await expect.poll(async () => Number(await machine.run('wc -l </srv/switch/starts')), PACE).toBeGreaterThanOrEqual(5);
+    // These are the first, the first failed start, and the present one.
+    await expect.poll(async () => (await containers('--all')).length, PACE).toBeLessThanOrEqual(3);
+    expect(await machine.run(`docker diff ${id}`)).toContain('A /notes');
+  },
+);
 
 test('a container with a terminal gets the stop signal, and stays without --rm and --name', async () => {
   const script = 'trap "echo asked; exit" TERM; while sleep 0.1; do :; done';

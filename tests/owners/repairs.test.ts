@@ -14,6 +14,9 @@ beforeAll(async () => {
 afterAll(() => machine.stop());
 
 const hang = (name: string): Promise<string> => machine.run(`kill -STOP $(${WORDS.container.pid(name)})`);
+/** Kills the agent of this deployment, and all that would replace it. */
+const killAllOf = (name: string): string =>
+  `kill -KILL $(for p in /proc/[0-9]*; do if [[ $(readlink $p/cwd) == /root/${name}* ]] || grep -qs '/roo[t]/${name}/' $p/cmdline; then echo \${p#/proc/}; fi; done) || true`;
 const statusAtDocker = (name: string): Promise<string> => machine.run(`docker inspect -f '{{.State.Status}}' ${name}`);
 const settingsAtDocker = (name: string): Promise<string> => machine.run(`docker inspect -f '{{json .HostConfig}}' ${name}`);
 const policyAtDocker = async (name: string): Promise<string> => JSON.parse(await settingsAtDocker(name)).RestartPolicy.Name;
@@ -146,6 +149,24 @@ describe.concurrent('an agent that repairs a container', () => {
     await Promise.all([watched.reknit('down'), machine.run('sleep 2; rm /srv/bare.slow')]);
     await vi.waitFor(async () => expect(await watched.starts('bare')).toBe(2), SOON);
     expect([await statusAtDocker('bare'), await policyAtDocker('bare')]).toEqual(['running', 'no']);
+  });
+
+  it('gives the policy back when a signal ends the agent during a restart', async () => {
+    const watched = await beginSlowRestart('term');
+    // With its keeper stopped, no next agent could do it.
+    const agent = await watched.agentPid();
+    await machine.run(`kill -STOP $(ps -o ppid= ${agent}); kill -TERM ${agent}`);
+    await vi.waitFor(async () => expect(await policyAtDocker('term')).toBe('no'), SOON);
+    await machine.run(`${killAllOf('term')}; docker rm -f term`);
+  });
+
+  it('gives the policy back at a down without an agent, and names the unfinished repair', async () => {
+    const watched = await beginSlowRestart('deserted');
+    await machine.run(killAllOf('deserted'));
+    expect(await policyAtDocker('deserted')).toBe('unless-stopped');
+    expect(await watched.reknit('down')).toContain('docker restart deserted');
+    expect(await policyAtDocker('deserted')).toBe('no');
+    await machine.run('docker rm -f deserted');
   });
 
   it('gives back the policy that a killed agent has lent', async () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { containerClientIn, isDetached, readDockerRun } from '../src/docker-run/command.js';
+import { escapesFencing } from '../src/docker-run/objections.js';
 import { containerWarnings } from '../src/docker-run/warnings.js';
 import type { ProcessComponent } from '../src/process/component.js';
 import { defaultComponent } from './support/driver-bench.js';
@@ -73,11 +74,27 @@ test.each<[Partial<ProcessComponent>, string]>([
   [{ command: ['docker', 'run', '-d', 'image'] }, 'with  --detach  the client exits at once'],
   [{ limits: { cpu: 1 } }, 'limits.cpu does not reach its container'],
   [{ limits: { files: 100 } }, 'limits.files does not reach its container'],
-  [onHosts('stop'), 'the fencing watchdog cannot end its container'],
 ])('%j gets a warning', (fields, warning) => {
   expect(containerWarnings({ ...PLAIN, ...fields })).toEqual([expect.stringContaining(warning)]);
 });
 
-test('a plain docker run that may run twice gets no warning, even with a memory limit', () => {
-  expect(containerWarnings({ ...PLAIN, ...onHosts('run'), limits: { memoryBytes: 1e9 } })).toEqual([]);
+test('a plain docker run gets no warning, even as a singleton with a memory limit', () => {
+  expect(containerWarnings({ ...PLAIN, ...onHosts('stop'), limits: { memoryBytes: 1e9 } })).toEqual([]);
+});
+
+test.each<Partial<ProcessComponent>>([
+  { command: ['sh', '-c', 'docker run image'] },
+  { command: ['docker', 'compose', 'up'] },
+  { env: { DOCKER_HOST: 'ssh://far.invalid' } },
+])('%j is refused only as a singleton on several hosts', (fields) => {
+  for (const isHere of [true, false]) {
+    const refused = (more: Partial<ProcessComponent>) =>
+      escapesFencing({ ...PLAIN, ...more }, { isHere, hasRootAgent: true })?.field;
+    expect(refused({ ...fields, ...onHosts('stop') })).toBe('command');
+    expect([refused(fields), refused({ ...fields, ...onHosts('run') }), refused(onHosts('stop'))]).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
+  }
 });

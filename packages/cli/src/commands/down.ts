@@ -15,6 +15,7 @@ import {
 import { OperationError } from '@reknit/operations/common';
 import { type Route, routeOf } from '@reknit/operations/fleet';
 import { planStop } from '@reknit/operations/moves';
+import { withContainersSettled } from '@reknit/operations/settle-containers';
 import { dependenciesIn, type HostStop, stopComponents, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
 import type { MoveStep } from '@reknit/recovery';
 import { confirmStop, warnOfOutages } from '../confirm-stop.js';
@@ -78,10 +79,9 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, ownDir: str
     if (remote !== undefined) return { wasRunning: true, moves: await stopOtherHost(remote, { by, handsOver }, tell) };
     const moves: MoveStep[] = [];
     const options = { handsOver, onProgress: tell, onMoves: (steps: readonly MoveStep[]) => moves.push(...steps) };
-    return {
-      wasRunning: await stopEvenIfMoved(deployment, () => SupervisedCluster.shutDown(deployment, by, tell, options)),
-      moves,
-    };
+    const shutDown = (): Promise<boolean> =>
+      stopEvenIfMoved(deployment, () => SupervisedCluster.shutDown(deployment, by, tell, options));
+    return { wasRunning: await withContainersSettled(dataDir, tell, shutDown), moves };
   };
   const systemd = remote === undefined && !dryRun ? takeSystemd(process.env) : undefined;
   await announceStopping(systemd, dataDir);

@@ -26,6 +26,7 @@ import {
   warningsOfEtcd,
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
+import { withContainersSettled } from '@reknit/operations/settle-containers';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { EXIT } from '../exit-codes.js';
 import { findWrappers } from '../invocation.js';
@@ -214,12 +215,15 @@ async function finish(cluster: SupervisedCluster, end: CommandEnd, show: Foregro
       terminal.line(hasNodes ? '  Stopping the nodes gracefully…' : '  Stopping gracefully…');
     cluster.announceStop(command);
     if (end.cause === 'SIGTERM') await sleep(GROUP_SIGNAL_MS);
-    await cluster.stop(command, {
-      onProgress: (text) => note(terminal, text),
-      onMoves: (steps) => {
-        for (const step of steps) printMove(terminal, step);
-      },
-    });
+    const tell = (text: string): void => note(terminal, text);
+    await withContainersSettled(cluster.dataDir, tell, () =>
+      cluster.stop(command, {
+        onProgress: tell,
+        onMoves: (steps) => {
+          for (const step of steps) printMove(terminal, step);
+        },
+      }),
+    );
     terminal.line(`  ${farewellOf(cluster, show)}`);
   }
   if (json) jsonLine<'up'>({ kind: 'stopped', at: Date.now() });

@@ -12,6 +12,8 @@ export interface DockerRun {
   readonly host: string | undefined;
   /** The index of the word after `run`. */
   readonly optionsAt: number;
+  /** The index of the image, which follows the options. */
+  readonly imageAt: number;
   /** The options of `run` with their values. A flag's value is empty. */
   readonly options: ReadonlyMap<string, string>;
 }
@@ -34,7 +36,8 @@ export function readDockerRun(words: readonly string[], env: Environment): Docke
   const host = hostOf(global.options, env);
   const usesTls = global.options.has('--tls') || global.options.has('--tlsverify') || Boolean(env.DOCKER_TLS_VERIFY);
   const isReachable = host !== undefined && !usesTls && isLocalHost(host);
-  return { host: isReachable ? host : undefined, optionsAt: verbAt + 1, options: readOptions(words, verbAt + 1).options };
+  const { options, end } = readOptions(words, verbAt + 1);
+  return { host: isReachable ? host : undefined, optionsAt: verbAt + 1, imageAt: end, options };
 }
 
 export const isDetached = ({ options }: DockerRun): boolean =>

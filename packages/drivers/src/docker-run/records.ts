@@ -13,6 +13,7 @@ export interface ContainerRecord {
   /** `NAME=value`, which only this start has given to Docker. */
   readonly label: string;
   readonly host: string;
+  /** `remove` takes the container out of the next start's way: it loses its name and its restart policy. */
   readonly afterwards: 'keep' | 'remove';
   /** The process of `docker run`. It is absent after a reboot. */
   readonly client: ProcessIdentity | undefined;
@@ -41,6 +42,10 @@ const FILE = v.object({
 
 export const labelOf = (start: Pick<Tree, 'mark' | 'token'>): string => `${LABEL}=${treeName(start)}`;
 
+/** What the labels of all starts of an instance begin with. */
+export const labelPrefixOf = (subject: string, directory: string): string =>
+  `${LABEL}=${ownerTag(ownerMark(subject, directory))}`;
+
 /** The records in a copy of the directory are ignored, because their containers are the original's. */
 export function readRecords(disk: Disk, directory: string): Map<string, readonly ContainerRecord[]> {
   const names = listDirectory(directory).filter((name) => name.endsWith(SUFFIX));
@@ -48,7 +53,7 @@ export function readRecords(disk: Disk, directory: string): Map<string, readonly
     names.flatMap((name) => {
       const subject = name.slice(0, -SUFFIX.length);
       const { boot, containers = [] } = readStateFile(disk, join(directory, name), FILE) ?? {};
-      const own = containers.filter(({ label }) => label.startsWith(`${LABEL}=${ownerTag(ownerMark(subject, directory))}`));
+      const own = containers.filter(({ label }) => label.startsWith(labelPrefixOf(subject, directory)));
       const records = boot === machineBoot() ? own : own.map((each) => ({ ...each, client: undefined, init: undefined }));
       return records.length === 0 ? [] : [[subject, records] as const];
     }),

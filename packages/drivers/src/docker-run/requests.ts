@@ -2,17 +2,28 @@
 import { type Millis, pollFor } from '@reknit/base';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { DockerApi } from '../owners/docker-api.js';
+import { OwnerError } from '../owners/owner.js';
 
 export interface Inspected {
-  readonly State: { readonly Status: string; readonly Running: boolean; readonly Pid: number };
-  readonly HostConfig: { readonly AutoRemove: boolean };
+  readonly Name: string;
+  readonly Created: string;
+  readonly State: {
+    readonly Status: string;
+    readonly Running: boolean;
+    readonly Pid: number;
+    readonly ExitCode: number;
+    readonly StartedAt: string;
+    readonly FinishedAt: string;
+  };
+  readonly HostConfig: { readonly AutoRemove: boolean; readonly RestartPolicy?: { readonly Name: string } };
+  readonly Mounts: readonly { readonly Name?: string; readonly Destination: string }[];
 }
 
 /** The next start waits for these answers. */
-const ANSWER_MS: Millis = 5000;
+export const ANSWER_MS: Millis = 5000;
 const POLL_MS: Millis = 100;
 
-const filtered = (filters: Readonly<Record<string, readonly string[]>>): string =>
+export const filtered = (filters: Readonly<Record<string, readonly string[]>>): string =>
   `filters=${encodeURIComponent(JSON.stringify(filters))}`;
 
 /** An image that is committed from the container passes the label on to later ones, so the oldest counts. */
@@ -47,18 +58,26 @@ export async function stopContainer(ending: Ending, signal: string | undefined):
   return await repeat(ending, hasExited);
 }
 
-/** Kills it, and waits until its name is free. No request removes a volume. Returns false if that takes longer. */
-export function endContainer(ending: Ending, afterwards: 'keep' | 'remove'): Promise<boolean> {
+/**
+ * Kills it, and waits until it has exited. Returns false if that takes longer.
+ * @param setsAside it also loses its restart policy, and its name, which the next start needs
+ */
+export function endContainer(ending: Ending, { setsAside }: { readonly setsAside: boolean }): Promise<boolean> {
   const { api, id } = ending;
+  const suffix = `-kept-${id.slice(0, 12)}`;
   return repeat(ending, async () => {
     const found = await inspect(api, id);
     if (found === undefined) return true;
-    const { State, HostConfig } = found;
-    // Under `--rm` Docker removes what has run. What was only created has no data, and its start may be under way.
-    const isRemoved = State.Status === 'created' || (afterwards === 'remove' && !HostConfig.AutoRemove);
-    if (isRemoved) await api.ask('DELETE', `/containers/${id}?force=1`, ANSWER_MS);
+    const { Name, State, HostConfig } = found;
+    // What was only created has no files, and its start may be under way.
+    if (State.Status === 'created') await api.ask('DELETE', `/containers/${id}?force=1`, ANSWER_MS);
+    else if (setsAside && (HostConfig.RestartPolicy?.Name || 'no') !== 'no')
+      await api.post(`/containers/${id}/update`, { RestartPolicy: { Name: 'no' } });
     else if (State.Running) await api.ask('POST', `/containers/${id}/kill`, ANSWER_MS);
-    else return !HostConfig.AutoRemove;
+    // Under `--rm` Docker removes it, which frees its name.
+    else if (HostConfig.AutoRemove) return false;
+    else if (!setsAside || Name.endsWith(suffix)) return true;
+    else return (await api.ask('POST', `/containers/${id}/rename?name=${Name.slice(1)}${suffix}`, ANSWER_MS)).status < 400;
     return false;
   });
 }
@@ -67,3 +86,10 @@ async function repeat({ clock, withinMs }: Ending, isDone: () => Promise<boolean
   const deadline = clock.now() + withinMs;
   return (await pollFor(isDone, { pause: () => sleep(clock, POLL_MS), isOver: () => clock.now() >= deadline })) === true;
 }
+
+export const ifUnanswered =
+  <Value>(value: Value) =>
+  (error: unknown): Value => {
+    if (error instanceof OwnerError) return value;
+    throw error;
+  };

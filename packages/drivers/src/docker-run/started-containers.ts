@@ -1,4 +1,4 @@
-// Follows the container that each `docker run` has created, and ends it once that client has ended.
+// Follows the container that each `docker run` has created, and ends it once that client has ended. The stopped container stays.
 //
 // Each start gives its container a label of its own. The label yields the id once, and every request after that names the id. A name is
 // never looked up, because anybody's container may have it.
@@ -7,14 +7,14 @@ import { sameProcess } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import { DEFAULT_HOST, DockerApi } from '../owners/docker-api.js';
 import { requireNoStop } from '../owners/docker-daemon.js';
-import { OwnerError } from '../owners/owner.js';
 import type { Environment } from '../owners/systemctl.js';
 import { cgroupOf, pidsIn } from '../process/cgroups.js';
 import { ownerMark } from '../process/owner-variables.js';
 import { entryOf, isLiving, readProcFile } from '../process/proc-table.js';
 import { readDockerRun } from './command.js';
-import { type ContainerRecord, labelOf, readRecords, writeRecords } from './records.js';
-import { endContainer, findByLabel, hadOomEvent, inspect, stopContainer } from './requests.js';
+import { describeKept, removeIfRepeated } from './kept.js';
+import { type ContainerRecord, labelOf, labelPrefixOf, readRecords, writeRecords } from './records.js';
+import { endContainer, findByLabel, hadOomEvent, ifUnanswered, inspect, stopContainer } from './requests.js';
 
 /** The client may first pull an image for minutes. */
 const LOOK_BACK_OFF = { first: 200, max: 10_000 };
@@ -31,8 +31,10 @@ export interface Start {
   readonly subject: string;
   readonly token: string;
   readonly words: readonly string[];
-  /** What the command gets on top of the agent's variables. */
+  /** All variables of the command. */
   readonly env: Environment;
+  /** Another host may take it over, and it must never run twice. */
+  readonly isSingleton: boolean;
 }
 
 export interface PlannedContainer {
@@ -40,6 +42,9 @@ export interface PlannedContainer {
   readonly words: readonly string[];
   follow(client: ProcessIdentity): void;
 }
+
+/** What the fencing watchdog needs to end a container. */
+export type FencedContainer = Pick<ContainerRecord, 'id' | 'label' | 'host'>;
 
 const isAbandoned = ({ client }: ContainerRecord): boolean => client === undefined || !isLiving(client);
 
@@ -53,7 +58,10 @@ export class StartedContainers {
   readonly #timers: Map<ContainerRecord, Timer> = new Map();
   /** The client of the last container that had an OOM kill. */
   readonly #oomKilled: Map<string, ProcessIdentity | undefined> = new Map();
+  /** Those that this agent has started, and that nobody has asked to stop. Only they can be removed as a repetition. */
+  readonly #unrequested: WeakSet<ContainerRecord> = new WeakSet();
   #isClosed = false;
+  #onChange: () => void = () => undefined;
 
   constructor(runtime: ContainersRuntime, directory: string) {
     this.#runtime = runtime;
@@ -72,8 +80,23 @@ export class StartedContainers {
     return this.#records.has(subject);
   }
 
+  /** The containers that may run, each with the full address of its daemon. */
+  fenced(subject: string): readonly FencedContainer[] {
+    return this.#of(subject).map(({ id, label, host }) => ({ id, label, host: host || DEFAULT_HOST }));
+  }
+
+  /** The listener is called whenever `fenced` may have changed. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
+  /** Call this before the first signal of an orderly stop. */
+  noteStop(subject: string): void {
+    for (const record of this.#of(subject)) this.#unrequested.delete(record);
+  }
+
   /** Returns undefined unless the command is a `docker run` that can be followed. @throws if it must not run now */
-  plan({ subject, token, words, env }: Start): PlannedContainer | undefined {
+  plan({ subject, token, words, env, isSingleton }: Start): PlannedContainer | undefined {
     const survivor = this.survivorOf(subject);
     if (survivor !== undefined) {
       void this.end(subject);
@@ -82,14 +105,18 @@ export class StartedContainers {
         `its last container ${id} may still run, and Docker has not ended it; start Docker, or run  docker kill ${id}`,
       );
     }
-    const { host, options, optionsAt } = readDockerRun(words, { ...process.env, ...env }) ?? {};
-    if (host === undefined || options === undefined || optionsAt === undefined) return undefined;
+    const run = readDockerRun(words, env);
+    if (run?.host === undefined) return undefined;
+    const { host, options, optionsAt, imageAt } = run;
     requireNoStop(process.env, host || DEFAULT_HOST);
     const label = labelOf({ mark: ownerMark(subject, this.#directory), token });
-    // Its name would block the next start, and a restart policy would start it again. Any other stays, as it does without Reknit.
-    const afterwards = options.has('--name') || (options.get('--restart') ?? 'no') !== 'no' ? 'remove' : 'keep';
+    const hasPolicy = (options.get('--restart') ?? 'no') !== 'no';
+    // Its name would block the next start, and a restart policy would start it again.
+    const afterwards = options.has('--name') || hasPolicy ? 'remove' : 'keep';
+    // Docker would start a singleton again after its fencing or a reboot, when another host may run it. The last option counts.
+    const safe = isSingleton && hasPolicy ? words.toSpliced(imageAt, 0, '--restart=no') : words;
     return {
-      words: words.toSpliced(optionsAt, 0, `--label=${label}`),
+      words: safe.toSpliced(optionsAt, 0, `--label=${label}`),
       follow: (client) => this.#follow(subject, { label, host, afterwards, client }),
     };
   }
@@ -141,6 +168,7 @@ export class StartedContainers {
   #follow(subject: string, record: ContainerRecord): void {
     const unseen = this.#of(subject).filter(({ id }) => id === undefined);
     for (const old of unseen.slice(0, -UNSEEN_MAX)) this.#drop(subject, old);
+    this.#unrequested.add(record);
     this.#save(subject, [...this.#of(subject), record]);
     this.#lookLater(subject, record, 0);
   }
@@ -153,8 +181,11 @@ export class StartedContainers {
       const id = await this.#idOf(subject, record);
       const ending = { api, clock: this.#runtime.clock, withinMs: END_WITHIN_MS };
       // A client that was killed may have left its request to create one under way, so one look does not prove that there is none.
-      const hasEnded = id === undefined ? retries > 0 : await endContainer({ id, ...ending }, record.afterwards);
+      const hasEnded =
+        id === undefined ? retries > 0 : await endContainer({ id, ...ending }, { setsAside: record.afterwards === 'remove' });
       if (await hadOomEvent(api, record.label).catch(ifUnanswered(false))) this.#oomKilled.set(subject, record.client);
+      // The next start does not wait for this, because Docker may need long to list the files.
+      if (hasEnded && id !== undefined) void this.#keep(subject, record, id).catch(ifUnanswered(undefined));
       if (hasEnded) return this.#drop(subject, record);
     } catch (error) {
       obstacle = ifUnanswered(messageOf(error))(error);
@@ -165,6 +196,16 @@ export class StartedContainers {
     }
     this.#retries.set(record, retries + 1);
     if (retries < END_RETRIES_MAX) this.#later(record, backOffMs(END_BACK_OFF, retries), () => this.end(subject));
+  }
+
+  /** Says where the stopped container is, unless Docker has removed it or it only repeats the last one. */
+  async #keep(subject: string, record: ContainerRecord, id: string): Promise<void> {
+    const api = apiOf(record);
+    const name = (await inspect(api, id))?.Name.slice(1);
+    if (name === undefined) return;
+    const labelPrefix = labelPrefixOf(subject, this.#directory);
+    if (this.#unrequested.has(record) && (await removeIfRepeated(api, labelPrefix, id).catch(ifUnanswered(false)))) return;
+    this.#runtime.log.log('info', describeKept(subject, name), { subject });
   }
 
   #lookLater(subject: string, record: ContainerRecord, looks: number): void {
@@ -223,14 +264,8 @@ export class StartedContainers {
     if (records.length === 0) this.#records.delete(subject);
     else this.#records.set(subject, records);
     writeRecords(this.#runtime.disk, this.#directory, subject, records);
+    this.#onChange();
   }
 }
 
 const apiOf = ({ host }: ContainerRecord): DockerApi => new DockerApi({ ...process.env, DOCKER_HOST: host });
-
-const ifUnanswered =
-  <Value>(value: Value) =>
-  (error: unknown): Value => {
-    if (error instanceof OwnerError) return value;
-    throw error;
-  };

@@ -11,7 +11,7 @@ const PING_MS: Millis = 3000;
 const UNFOLLOWED = 'so Reknit supervises only the client, and a stop or a restart can leave the container running';
 
 export function containerWarnings(component: ProcessComponent): readonly string[] {
-  const { name, command, limits = {}, policy } = component;
+  const { name, command, limits = {} } = component;
   const client = containerClientIn(command);
   if (client === undefined) return [];
   const run = dockerRunOf(component);
@@ -28,10 +28,6 @@ export function containerWarnings(component: ProcessComponent): readonly string[
     warnings.push('with  --detach  the client exits at once, and Reknit then ends the container; remove that option');
   if (limits.cpu !== undefined) warnings.push('limits.cpu does not reach its container; use the option  --cpus');
   if (limits.files !== undefined) warnings.push('limits.files does not reach its container; use the option  --ulimit nofile=N');
-  if ((policy.hosts?.length ?? 0) > 1 && policy.whenCutOff === 'stop')
-    warnings.push(
-      'the fencing watchdog cannot end its container, so it may run on two hosts if an agent hangs or dies; give it one host, or  whenCutOff: run  if two copies do no harm',
-    );
   return warnings.map((warning) => `${name}: ${warning}`);
 }
 
@@ -50,7 +46,7 @@ export async function dockerSocketWarnings(component: ProcessComponent): Promise
   }
 }
 
-function dockerRunOf(component: ProcessComponent): DockerRun | undefined {
+export function dockerRunOf(component: ProcessComponent): DockerRun | undefined {
   if (containerClientIn(component.command) === undefined) return undefined;
   const instance = instantiate(component, { instance: 1, port: component.ports[0] });
   const env = attempt(() => prepareLaunch(instance, 'if present').options.env) ?? instance.env;

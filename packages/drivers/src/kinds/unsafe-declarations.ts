@@ -2,11 +2,12 @@
 //
 // Commands refuse a new or changed component that breaks a rule, and list a deployed one. No agent asks, so a restart, a failover and
 // a rollback run what is deployed. To add a rule, write a `DeclarationRule`, and list it in `RULES`.
+import { escapesFencing } from '../docker-run/objections.js';
 import type { ProcessComponent } from '../process/component.js';
 import { lacksPassword, runsAsRoot } from '../redis/objections.js';
 import type { DeclarationRule, Objection, TargetHost } from './declaration-rule.js';
 
-const RULES: readonly DeclarationRule[] = [lacksPassword, runsAsRoot];
+const RULES: readonly DeclarationRule[] = [lacksPassword, runsAsRoot, escapesFencing];
 
 export const objectionsTo = (component: ProcessComponent, host: TargetHost): readonly Objection[] =>
   RULES.flatMap((rule) => rule(component, host) ?? []);

@@ -21,7 +21,9 @@ import {
 } from '@reknit/recovery';
 import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { type ProcessIdentity, type ProcessState, type Timer, untilMultiple } from '@reknit/runtime';
+import type { StartedContainers } from '../docker-run/started-containers.js';
 import { createOwners } from '../owners/create-owners.js';
+import { LOAN_FILE } from '../owners/lent-policies.js';
 import type { Owners } from '../owners/owner.js';
 import type { ProcessComponent } from '../process/component.js';
 import type { ProcessDriverOptions } from '../process/driver-options.js';
@@ -66,13 +68,18 @@ export class OwnedDriver extends ProcessDriver {
   constructor(options: OwnedDriverOptions) {
     super(options);
     this.#options = options;
-    const loanFile = { disk: options.runtime.disk, path: join(options.directory, 'lent-policies.json') };
+    const loanFile = { disk: options.runtime.disk, path: join(options.directory, LOAN_FILE) };
     this.owners = options.owners ?? createOwners(process.env, loanFile);
     this.#stamp = steadyStamp(options.runtime.clock);
     this.#heartbeat = new Heartbeat(options.runtime.clock, options.instruments);
     for (const [subject, { component }] of this.parts.bySubject)
       if (component.observe !== undefined) this.#successors.set(subject, new Successor(component.observe.pid));
     this.#followDeclared();
+  }
+
+  /** Those that its `docker run` commands have started. */
+  get containers(): StartedContainers | undefined {
+    return this.parts.trees?.containers;
   }
 
   ownerReport(subject: string): OwnerReport | undefined {
@@ -219,6 +226,11 @@ export class OwnedDriver extends ProcessDriver {
     for (const service of this.#services.values()) service.end();
     for (const owner of Object.values(this.owners)) owner.close();
     super.end();
+  }
+
+  /** Resolves once `end` has given the lent restart policies back. */
+  async whenEnded(): Promise<void> {
+    await this.owners.container.whenClosed?.();
   }
 
   #managed(subject: string): ManagedInstance {

@@ -89,6 +89,7 @@ export class DockerOwner implements Owner {
   #following: Following | undefined;
   /** The questions to the journal about the exits so far. */
   #explaining: Promise<unknown> = Promise.resolve();
+  #returned: Promise<unknown> = Promise.resolve();
 
   constructor(env: Environment, loanFile?: LoanFile) {
     this.#env = env;
@@ -195,9 +196,13 @@ export class DockerOwner implements Owner {
 
   close(): void {
     for (const restart of this.#restarting.values()) restart.abandon();
-    this.#loans.close();
+    this.#returned = this.#loans.close();
     this.#followers.close();
     this.#meetDemand();
+  }
+
+  whenClosed(): Promise<unknown> {
+    return this.#returned;
   }
 
   /** A stop that has just begun looks like an obstacle too, until its event has come. */

@@ -1,5 +1,5 @@
 // Gives a container the restart policy `unless-stopped` for the time of one restart, and its own policy back afterwards. Its own is
-// written down first, so the next agent gives it back if this one is killed.
+// written down first, so the next agent or `reknit down` gives it back if this one is killed.
 import { attempt, backOffMs, messageOf } from '@reknit/base';
 import type { Disk } from '@reknit/runtime';
 import * as v from 'valibot';
@@ -8,17 +8,27 @@ import { type Container, restartsAfterAnyExit } from './container-state.js';
 import { complaintIn, type DockerApi } from './docker-api.js';
 
 const POLICY = v.object({ Name: v.string(), MaximumRetryCount: v.optional(v.number()) });
-type Policy = v.InferOutput<typeof POLICY>;
+
+interface Policy {
+  readonly Name: string;
+  readonly MaximumRetryCount?: number | undefined;
+}
 
 /** Unlike `always`, it keeps a stop across a restart of the daemon. */
 const LENT: Policy = { Name: 'unless-stopped' };
 /** Docker may stay stopped for days, and a loan must end whenever it is back. */
 const RETURN_BACK_OFF = { first: 1000, max: 60_000 };
 
+export const LOAN_FILE = 'lent-policies.json';
+
 export interface LoanFile {
   readonly disk: Disk;
   readonly path: string;
 }
+
+/** Returns the containers' own policies, by their ids. */
+export const readLoans = ({ disk, path }: LoanFile): Map<string, Policy> =>
+  new Map(Object.entries(readStateFile(disk, path, v.record(v.string(), POLICY)) ?? {}));
 
 export class LentPolicies {
   readonly #api: DockerApi;
@@ -35,7 +45,7 @@ export class LentPolicies {
   constructor(api: DockerApi, file: LoanFile | undefined) {
     this.#api = api;
     this.#file = file;
-    this.#own = new Map(Object.entries((file && readStateFile(file.disk, file.path, v.record(v.string(), POLICY))) ?? {}));
+    this.#own = file === undefined ? new Map() : readLoans(file);
     if (this.#own.size > 0) void this.#giveBack(0);
   }
 
@@ -44,6 +54,7 @@ export class LentPolicies {
     this.#inUse.add(id);
     try {
       await this.#inTurn(() => this.#lend(id));
+      if (this.#isClosed) throw new Error('the agent is stopping');
       return await work();
     } finally {
       this.#inUse.delete(id);
@@ -51,14 +62,19 @@ export class LentPolicies {
     }
   }
 
-  close(): void {
+  /** Ends every loan, also one that is in use. For each that Docker has not taken back, it returns what to tell the operator. */
+  async close(): Promise<readonly string[]> {
     this.#isClosed = true;
-    clearTimeout(this.#retry);
+    this.#inUse.clear();
+    await this.#giveBack(0);
+    return [...this.#own.keys()].map(
+      (id) => `the container ${id.slice(0, 12)} still has the restart policy that a repair has lent it`,
+    );
   }
 
   async #lend(id: string): Promise<void> {
     const container = await this.#inspect(id);
-    if (container === undefined || restartsAfterAnyExit(container)) return;
+    if (this.#isClosed || container === undefined || restartsAfterAnyExit(container)) return;
     const { Name, MaximumRetryCount = 0 } = container.HostConfig.RestartPolicy ?? {};
     this.#own.set(id, { Name: Name || 'no', MaximumRetryCount });
     try {

@@ -221,6 +221,8 @@ export interface Owner {
   lacks(): Promise<readonly Lack[]>;
   /** Ends its processes, connections and timers. */
   close(): void;
+  /** Resolves once `close` has undone what this adapter has changed at the owner. */
+  whenClosed?(): Promise<unknown>;
 }
 
 export type Owners = Readonly<Record<OwnerKind, Owner>>;

@@ -41,6 +41,7 @@ export async function endInOrder(
   const { subject, leader } = group;
   const processes = trees?.processesOf(subject, leader) ?? [];
   const deadline = clock.now() + stop.graceMs;
+  trees?.containers.noteStop(subject);
   if (!groups.signal(group, stop.signal, stop.target) && processes.length === 0) return 'already-gone';
   // A stopped process does not handle the signal until it continues.
   groups.signal(group, 'SIGCONT');

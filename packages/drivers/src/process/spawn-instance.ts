@@ -1,6 +1,7 @@
 // Starts the process of an instance with its user, limits and log, and resets what was known of the previous one.
 import type { ExitStatus } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
+import { isSingleton } from '../docker-run/objections.js';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
 import { isFront } from '../proxy/proxy-component.js';
 import type { Variables } from './env-file.js';
@@ -41,7 +42,13 @@ export function spawnInstance(
   secrets.add(subject, Object.entries(fromFiles));
   const variables = { ...platform.inherit?.({ ...instance, ids: options.ids }), ...options.env };
   const words = [instance.command, ...instance.args];
-  const container = trees?.containers.plan({ subject, token: marks[LAUNCH_VARIABLE]!, words, env: variables });
+  const container = trees?.containers.plan({
+    subject,
+    token: marks[LAUNCH_VARIABLE]!,
+    words,
+    env: variables,
+    isSingleton: isSingleton(managed.component),
+  });
   // Limits on Docker's client would not reach the program. Without a cgroup's limit, the agent polls the container's memory.
   const limits = container === undefined ? instance.limits : undefined;
   const [command = '', ...args] = withFileLimit(container?.words ?? words, limits?.files);

@@ -1,6 +1,7 @@
 // Combines the store's nodes and the declared components behind one driver, and adds how the agents of other machines see
 // them.
 
+import { join } from 'node:path';
 import { messageOf } from '@reknit/base';
 import {
   combineDrivers,
@@ -10,6 +11,7 @@ import {
   ownerMark,
   type ProcessComponent,
 } from '@reknit/drivers';
+import { LOAN_FILE } from '@reknit/drivers/containers';
 import { Detectors, type Driver, type Engine, type FencingWatchdog } from '@reknit/recovery';
 import type { Inquiries } from '@reknit/recovery/causes';
 import { lastResortOf } from '@reknit/store';
@@ -48,7 +50,8 @@ export interface AgentDriver extends Peers {
   /** Calls `exit` once no other host waits for the outcome of its `down`. */
   readonly afterDown: CommandServer['afterDown'];
   /** Stops watching the components. They keep running. */
-  end(): void;
+  /** Resolves once nothing is left to undo. */
+  end(): Promise<void>;
 }
 
 type DriverPlatform = Omit<AgentPlatform, 'openDatabases' | 'launchBackup' | 'channelOf'>;
@@ -87,6 +90,13 @@ export async function createAgentDriver(
   const directory = componentsDirectory(dataDir);
   const drivers: Driver[] = [...nodeDrivers];
   let programs: { readonly driver: OwnedDriver; readonly detectors: Detectors } | undefined;
+  const fencingWatchdog = createFencingWatchdog({
+    runtime,
+    directory,
+    markOf: (subject) => ownerMark(subject, directory),
+    leaderOf: (subject) => programs?.driver.leaderOf(subject),
+    containersOf: (subject) => programs?.driver.containers?.fenced(subject) ?? [],
+  });
   // The driver is created with the first component, so that no timer runs without one.
   const processDriver = (): OwnedDriver => {
     if (programs === undefined) {
@@ -97,11 +107,13 @@ export async function createAgentDriver(
         driver: new OwnedDriver({ ...options, platform: processes ?? createProcessPlatform(runtime.processes, inherit) }),
       };
       drivers.push(programs.driver);
+      programs.driver.containers?.onChange(() => fencingWatchdog.refresh?.());
     }
     return programs.driver;
   };
   const surplus = leavingSubjects(config.rollout);
-  if (components.length + surplus.length > 0) processDriver();
+  // The driver also gives back the restart policies that a killed agent has lent.
+  if (components.length + surplus.length > 0 || runtime.disk.exists(join(directory, LOAN_FILE))) processDriver();
   const own = combineDrivers(() => drivers);
   const commands = commandServer({
     ...target,
@@ -154,16 +166,12 @@ export async function createAgentDriver(
     peerOf: (name) => peerOver({ ...runtime, network, secret }, addressOf(name)),
     inquirerOf: (name) => peerOver({ ...runtime, network, secret, ...AS_INQUIRY }, addressOf(name)),
     afterDown: commands.afterDown,
-    fencingWatchdog: createFencingWatchdog({
-      runtime,
-      directory,
-      markOf: (subject) => ownerMark(subject, directory),
-      leaderOf: (subject) => programs?.driver.leaderOf(subject),
-    }),
-    end: () => {
+    fencingWatchdog,
+    end: async () => {
       gossip?.stop();
       programs?.driver.end();
       programs?.detectors.end();
+      await programs?.driver.whenEnded();
     },
   };
 }

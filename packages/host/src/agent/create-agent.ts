@@ -261,12 +261,12 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       fleetRollouts?.end();
       fallBacks.end();
       const deregistered = core.stop();
-      drivers.end();
+      const driversEnded = drivers.end();
       platform.guards?.fencing.end();
       replication.close();
       channels.stop();
       server.close();
-      void Promise.all([deregistered, services?.stop(), backup.end()]).then(() => {
+      void Promise.all([deregistered, driversEnded, services?.stop(), backup.end()]).then(() => {
         clients.close();
         end();
       });

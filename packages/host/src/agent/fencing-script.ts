@@ -4,7 +4,8 @@
 // $2 is the shell. $1 is a file that holds the whole seconds of the deadline, `hundredths=NN`, and then these lines for each instance:
 // - the mark in the environment of its processes,
 // - the tag in the name of their cgroup or marker file, for programs that overwrite their environment,
-// - `leader=PID:START`, if it runs.
+// - `leader=PID:START`, if it runs,
+// - `container=ID LABEL HOST` for each container of a `docker run`, with `-` for an id that is not known yet.
 // The file may end in spaces, and may be overwritten while it is read, so a deadline that has passed is read twice. It is read again
 // before each kill, because the agent may renew it and start an instance during the search.
 //
@@ -62,12 +63,15 @@ read_leader() {
   elif ! read -r _ < "/proc/$1/stat" && kill -0 "$1"; then hidden="$hidden $1"; fi
 }
 read_instances() {
-  marks= tags= leaders= hidden=
+  marks= tags= leaders= hidden= containers= container_ids=
   {
     read -r _
     while read -r line; do
       case $line in
         leader=*) line=\${line#*=}; read_leader "\${line%:*}" "\${line#*:}" ;;
+        container=*)
+          line=\${line#*=}; containers=$containers$line$newline
+          case $line in -*) ;; *) container_ids="$container_ids \${line%% *}" ;; esac ;;
         hundredths=*) ;;
         *=*) marks=\${marks:+$marks$newline}$line ;;
         ?*) tags=\${tags:+$tags$newline}$line ;;
@@ -88,7 +92,7 @@ choose_tree() {
 is_related() {
   is_chosen "$parent" || is_chosen "$session" && return
   while read -r line; do
-    for tag in $tags; do case $line in *"$tag"*) return 0 ;; esac; done
+    for tag in $tags $container_ids; do case $line in *"$tag"*) return 0 ;; esac; done
   done < "/proc/$1/cgroup"
   return 1
 }
@@ -111,9 +115,33 @@ choose_by_marker() {
   done
 }`;
 
+/**
+ * A container's processes are children of Docker. The search finds them by their cgroup, but only root may signal them, so Docker is
+ * asked as well, until it has done it. A label or an id belongs to one start, so a late request ends no later container. An image that
+ * is committed from the container passes the label on, so the oldest counts.
+ */
+const CONTAINERS = `
+ask_docker() {
+  [ "$1" = - ] && filter=label=$2 || filter=id=$1
+  ids=$(docker --host "$3" ps --all --quiet --filter "$filter") || return
+  [ -n "$ids" ] || return 0
+  id=\${ids##*$newline}
+  docker --host "$3" kill "$id" > /dev/null && echo "the agent has not renewed its deadline: killed container $id" && return
+  [ "$(docker --host "$3" inspect --format '{{.State.Running}}' "$id")" = false ]
+}
+end_containers() {
+  [ "$asked" != "$searched" ] && is_due || return
+  while [ -n "$containers" ]; do
+    line=\${containers%%$newline*} containers=\${containers#*$newline}
+    id=\${line%% *} line=\${line#* }
+    for _ in 1 2 3 4 5 6 7 8 9 10; do ask_docker "$id" "\${line%% *}" "\${line#* }" && break; sleep 1; done &
+  done
+  asked=$searched
+}`;
+
 /** A shell exits when it cannot fork, so it then replaces itself with a new one, which keeps the pid. */
 export const FENCING_SCRIPT: string = `
-file=$1 shell=$2 reads_well= silent= killed= searched=$3 newline='
+file=$1 shell=$2 reads_well= silent= killed= asked= searched=$3 newline='
 '
 exec 2> /dev/null
 trap '' XFSZ
@@ -122,6 +150,7 @@ echo -1000 > /proc/self/oom_score_adj
 [ -n "$3" ] || echo $$ 1<> "$file.holder"
 ${WAIT}
 ${SEARCH}
+${CONTAINERS}
 is_due() { read_deadline && read_clock && [ "$now" -ge "$until" ]; }
 kill_chosen() {
   for process in $chosen; do
@@ -150,6 +179,7 @@ while pause; [ -e "$file" ] && [ -e "$file.holder" ]; do
   # A child has a lower pid than its parent once the pids have wrapped around.
   for _ in 1 2 3; do [ "$before" = "$chosen" ] || { before=$chosen; choose is_related; }; done
   kill_chosen
+  end_containers
   choose has_mark
   kill_chosen
   choose_by_marker

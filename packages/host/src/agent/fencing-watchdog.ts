@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
 import { oldKillLine } from '@reknit/base/codes';
 import { ownerTag } from '@reknit/drivers';
+import type { FencedContainer } from '@reknit/drivers/containers';
 import type { FencingWatchdog } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { sinceBootMs } from './boot-clock.js';
@@ -32,19 +33,23 @@ export interface FencingWatchdogOptions {
   readonly markOf: (subject: string) => string;
   /** Returns the first process of a running subject. Through it the others are found when no program can be started. */
   readonly leaderOf?: (subject: string) => ProcessIdentity | undefined;
+  /** Returns the containers that the subject's `docker run` has started, or is about to. */
+  readonly containersOf?: (subject: string) => readonly FencedContainer[];
   readonly shell?: string;
 }
 
 export function createFencingWatchdog(options: FencingWatchdogOptions): FencingWatchdog {
-  const { runtime, directory, markOf, leaderOf, name = 'leash', shell = bestShell() } = options;
+  const { runtime, directory, markOf, leaderOf, containersOf, name = 'leash', shell = bestShell() } = options;
   // The file's name must stay the same across versions: a new agent takes over from the previous watchdog through it.
   const file = join(directory, name);
   const holderFile = `${file}.holder`;
   let holder: ProcessIdentity | undefined;
   let deadline = 0;
+  let held: readonly string[] = [];
   const linesOf = (subject: string): readonly string[] => {
     const [mark, leader] = [markOf(subject), leaderOf?.(subject)];
-    return [mark, ownerTag(mark), ...(leader === undefined ? [] : [leaderLine(leader)])];
+    const containers = (containersOf?.(subject) ?? []).map(containerLine);
+    return [mark, ownerTag(mark), ...(leader === undefined ? [] : [leaderLine(leader)]), ...containers];
   };
   const start = (): ProcessIdentity => {
     const args = ['-c', RUN_SCRIPT, 'reknit-leash', file, shell];
@@ -63,18 +68,24 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
     reserve,
     hold: (subjects, until) => {
       reserve();
+      if (subjects.length === 0) held = [];
       if (subjects.length === 0 && holder === undefined) return;
       const next = deadlineOf(until - runtime.clock.now());
       write(file, [...deadlineLines(next), ...subjects.flatMap(linesOf)]);
       // A watchdog whose deadline has passed may be about to exit, or may wait for a fork, so a new one takes over.
       if (deadline <= deadlineOf(0) && deadlineOf(0) < next) holder = undefined;
       deadline = next;
+      held = subjects;
       holder ??= start();
+    },
+    refresh: () => {
+      if (held.length > 0) attempt(() => write(file, [...deadlineLines(deadline), ...held.flatMap(linesOf)]));
     },
     hasKilled: (process) => attempt(() => isKilling(file, process) || hasLoggedKill(`${file}.log`, process)) === true,
     release: () => {
       if (holder !== undefined) runtime.processes.signal(holder, 'SIGKILL');
       holder = undefined;
+      held = [];
       try {
         // The watchdog of an earlier agent exits when it reads either.
         if (statSync(holderFile, { throwIfNoEntry: false }) !== undefined) write(holderFile, [NOBODY]);
@@ -86,6 +97,8 @@ export function createFencingWatchdog(options: FencingWatchdogOptions): FencingW
 }
 
 const leaderLine = ({ pid, startTime }: ProcessIdentity): string => `leader=${pid}:${startTime}`;
+
+const containerLine = ({ id = '-', label, host }: FencedContainer): string => `container=${id} ${label} ${host}`;
 
 /** The watchdog writes its log only after it has searched all processes, which takes less than this. */
 const SEARCH_SECONDS = 10;

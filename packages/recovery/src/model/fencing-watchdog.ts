@@ -8,6 +8,8 @@ export interface FencingWatchdog {
    * @param until the deadline on the runtime's monotonic clock
    */
   hold(subjects: readonly string[], until: Millis): void;
+  /** Tells it of a change in what the held subjects run. The deadline stays. */
+  refresh?(): void;
   /** Prepares for `hold`, so that it also works once the disk is full. */
   reserve?(): void;
   /** Whether it has killed this process, which is gone. The watchdog of an earlier agent counts too. */
