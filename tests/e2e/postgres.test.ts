@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { DATA, inExample, openSite, PASSWORD, PATIENCE } from '../support/postgres-example.js';
 import { isRoot } from '../support/postgres-servers.js';
-import { killQuietly } from '../support/reknit-command.js';
+import { expectFailure, killQuietly } from '../support/reknit-command.js';
 
 const ALL = [7481, 7482, 7483];
 
@@ -86,10 +86,37 @@ test('apply reloads what needs no restart, goes back from a bad rule, and lowers
   const lowered = await apply('max_connections: 20');
   expect([lowered.code, lowered.output + lowered.errors]).toEqual([
     0,
-    expect.stringMatching(/if a replica of db is promoted.*carts/),
+    expect.stringMatching(/restarts without a switchover, to keep.*carts/),
   ]);
   expect([await onEach('show max_connections'), await sql(ALL, 'show port')]).toEqual([['20', '20', '20'], primary]);
   await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+});
+
+test('planned changes keep unlogged rows, slots and the settings of the primary, until their loss is confirmed', async () => {
+  const { command, declare, sql, condition, up } = await openSite();
+  declare('instances: 3', 'instances: 2\n    verify: [{ soak: 1s }]\n    rollout: { pause: 1s }');
+  await up();
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  const primary = await sql(ALL, 'show cluster_name');
+  const succeed = async (...words: readonly string[]): Promise<void> => {
+    const { code, output, errors } = await command(...words, ...DATA);
+    expect(code, output + errors).toBe(0);
+  };
+  await sql(ALL, "select pg_create_physical_replication_slot('barman')");
+  await sql(ALL, "alter system set work_mem = '9MB'");
+  await sql(ALL, 'select pg_reload_conf()');
+  await succeed('restart', 'db');
+  expect(await sql(ALL, "select current_setting('work_mem') from pg_replication_slots where slot_name = 'barman'")).toBe('9MB');
+  await sql(ALL, 'create unlogged table carts as select 7');
+  expectFailure(await command('stop', primary, ...DATA), 1, /would lose .*barman.*carts.*work_mem.*--confirm db/);
+  await succeed('restart', 'db');
+  await succeed('stop', 'db');
+  await succeed('start', 'db');
+  await expect.poll(condition, PATIENCE).toMatchObject({ state: 'ok' });
+  expectFailure(await command('switchover', 'db', ...DATA), 1, /would lose .*carts.*--confirm db/);
+  expect([await sql(ALL, 'table carts'), await sql(ALL, 'show cluster_name')]).toEqual(['7', primary]);
+  await succeed('switchover', 'db', '--confirm', 'db');
+  expect(await sql(ALL, 'table carts')).toBe('');
 });
 
 test('a server with its configuration outside the data is adopted, once nothing speaks against it', async () => {

@@ -38,7 +38,7 @@ export interface State {
 export const OPERATIONS = ['adoption', 'restart', 'apply', 'switchover', 'crash', 'restore', 'leave'] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
-/** The applied change needs a restart, so it changes the primary too. */
+/** The applied change needs a restart, so it changes the primary too, unless that would lose a state. */
 export const CHANGES_OF_PRIMARY: readonly Operation[] = ['apply', 'switchover', 'crash'];
 
 export interface Database<Name extends string = string> {

@@ -9,8 +9,11 @@ import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { freePorts } from '../support/ports.js';
 import { ACCOUNT, type SqlClient } from '../support/postgres-servers.js';
 import { DATA, stepsOf } from '../support/procedures.js';
-import { CHANGES_OF_PRIMARY, type Database, PASSWORD, type Release, type Server, type State } from './database.js';
+import { type Database, type Operation, PASSWORD, type Release, type Server, type State } from './database.js';
 import { isAdmitted, logIn, sql } from './postgres-clients.js';
+
+/** An applied change restarts the primary in place, and so keeps what does not replicate. */
+const LOSING: readonly Operation[] = ['switchover', 'crash', 'restore'];
 
 const run = (program: string, ...args: readonly string[]): Promise<unknown> =>
   promisify(execFile)(program, args, {
@@ -99,7 +102,7 @@ const slot = (name: string, creation: string): State => ({
     sql(server, `select ${creation} where not exists (select from pg_replication_slots where slot_name = '${name}')`),
   read: (server) =>
     sql(server, `select plugin, restart_lsn is null as lost from pg_replication_slots where slot_name = '${name}'`),
-  loss: { in: [...CHANGES_OF_PRIMARY, 'restore'], named: new RegExp(`would lose .*${name}`) },
+  loss: { in: LOSING, named: new RegExp(`would lose .*${name}`) },
 });
 
 /** It has room for two instances and a clone. */
@@ -110,7 +113,7 @@ const states = {
     prepare: (server) => sql(server, 'create unlogged table carts (id int primary key)'),
     renew: (server) => sql(server, 'insert into carts select generate_series(1, 100) on conflict do nothing'),
     read: (server) => sql(server, 'select count(*) from carts'),
-    loss: { in: [...CHANGES_OF_PRIMARY, 'restore'], named: /would lose .*unlogged.*carts/ },
+    loss: { in: LOSING, named: /would lose .*unlogged.*carts/ },
   },
   'a physical slot': slot('wal_copy', "pg_create_physical_replication_slot('wal_copy', true)"),
   'a logical slot': {

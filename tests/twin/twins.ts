@@ -113,7 +113,7 @@ class Twins {
       if (operation !== 'leave') this.#primary = await this.#settle();
       // After a crash, the last primary may be back before its replica is ready. An obstacle may cause a crash.
       if (operation !== 'crash' && obstacle === undefined)
-        expect(this.#primary !== before).toBe(CHANGES_OF_PRIMARY.includes(operation));
+        expect(this.#primary !== before).toBe(CHANGES_OF_PRIMARY.includes(operation) && !this.#isKeptBy(operation));
     } finally {
       for (const release of releases) await release?.();
     }
@@ -138,7 +138,7 @@ class Twins {
     if (operation === 'restore') {
       const { name, value } = this.#database.change;
       this.#declare({ [name]: value }, { to: join(this.#top, 'backups'), scratch: join(this.#top, 'scratch') });
-      await this.#succeed('apply', '-f', 'reknit.yaml');
+      await this.#succeed('apply', '-f', 'reknit.yaml', ...this.#confirmation('apply'));
       this.#primary = await this.#settle();
     }
     for (const { renew } of this.#states.values()) if (renew !== undefined) await this.#onBoth(renew);
@@ -164,9 +164,9 @@ class Twins {
         return this.#start();
       case 'apply':
         this.#declare({ [change.name]: change.value });
-        return this.#succeed('apply', '-f', 'reknit.yaml');
+        return this.#succeed('apply', '-f', 'reknit.yaml', ...this.#confirmation(operation));
       case 'switchover':
-        return this.#endWithWrite('switchover', 'db');
+        return this.#endWithWrite('switchover', 'db', ...this.#confirmation(operation));
       case 'restore':
         return this.#endWithWrite('restore', '--component', 'db', '--to', this.#beforeMistake, '--confirm', 'db');
       case 'leave':
@@ -210,6 +210,15 @@ class Twins {
     const { code, output, errors } = await this.#command(...words);
     expect(code, output + errors).toBe(this.#refusals.length === 0 ? 0 : 1);
     for (const refusal of this.#refusals) expect(errors).toMatch(refusal);
+  }
+
+  #confirmation(operation: Operation): readonly string[] {
+    return [...this.#states.values()].some(({ loss }) => loss?.in.includes(operation)) ? ['--confirm', 'db'] : [];
+  }
+
+  /** Whether a state that a switchover would lose must survive this operation. */
+  #isKeptBy(operation: Operation): boolean {
+    return this.#confirmation('switchover').length > 0 && this.#confirmation(operation).length === 0;
   }
 
   get #refusals(): readonly RegExp[] {

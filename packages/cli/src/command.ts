@@ -140,6 +140,12 @@ export class ReknitCommand extends Command {
     return this.routes({ fleet: true }, 'change all hosts in one rollout; a failure rolls all of them back');
   }
 
+  /** Adds `--confirm`, for a command that may change the primary of a database. */
+  confirmsLoss(): this {
+    const help = 'let these databases lose what does not replicate, such as unlogged tables; separate them with commas';
+    return this.option('--confirm <names>', help, (text) => text.split(','));
+  }
+
   /** Lets the command run from the operator's machine, over ssh. */
   asksAnyHost(): this {
     this.#asksAnyHost = true;

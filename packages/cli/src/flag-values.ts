@@ -51,6 +51,11 @@ export const moment =
   (text) =>
     Math.floor(exactMoment(flag, text, now()));
 
+export interface ConfirmFlag {
+  /** The databases that may give up what does not replicate. */
+  readonly confirm?: readonly string[];
+}
+
 export interface JsonFlag {
   readonly json?: boolean | undefined;
 }

@@ -294,6 +294,7 @@ function addRestart(program: ReknitCommand): void {
     )
     .argument('<target...>', 'for example n2, web-1 or web; several are restarted in turn')
     .option('--force', 'proceed even if the cluster loses its quorum, no other instance serves, or the start is expected to fail')
+    .confirmsLoss()
     .option('--no-wait', 'return as soon as the restart has started')
     .option('--verbose', 'print each step')
     .queries('restart')

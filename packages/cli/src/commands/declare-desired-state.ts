@@ -27,8 +27,10 @@ function addApply(program: ReknitCommand): void {
     )
     .option('-f, --file <file>', 'the file to apply (default: reknit.yaml)')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
-    .option('--confirm <names>', 'remove these databases, or these components if none stays; separate them with commas', (text) =>
-      text.split(','),
+    .option(
+      '--confirm <names>',
+      'remove these databases (or these components if none stays), or let them lose what does not replicate; separate them with commas',
+      (text) => text.split(','),
     )
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .option('--verbose', 'print all the last log lines of an instance that fails')
@@ -60,6 +62,7 @@ function addScale(program: ReknitCommand): void {
     .argument('<component>', 'for example web')
     .argument('<instances>', `from 0 to ${INSTANCES_MAX}`, whole('the number of instances', 0, INSTANCES_MAX))
     .option('--verbose', 'print all the last log lines of an instance that fails')
+    .confirmsLoss()
     .rollsOut(NEAREST_DATA, ['scale web 5', 'scale web 2 --json'])
     .runs(async (name, instances, options) => (await import('./apply.js')).scale(name, instances, options));
 }
@@ -85,6 +88,7 @@ function addHistory(program: ReknitCommand): void {
     .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .option('--verbose', 'print all the last log lines of an instance that fails')
+    .confirmsLoss()
     .rollsOut(NEAREST_DATA, ['rollback', 'rollback 7 --dry-run', 'rollback --fleet'])
     .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }
@@ -115,6 +119,7 @@ function addDown(program: ReknitCommand): void {
     .option('--data <dir>', NEAREST_DATA)
     .option('--no-handover', 'move no instances; they stay down until this host starts again')
     .option('-y, --yes', 'do not ask if the store, a database or a service would not work without this host')
+    .confirmsLoss()
     .addOption(new Option('--on-signal').hideHelp())
     .addOption(new Option('--fail-if-lost').hideHelp())
     .addOption(new Option('--only <components>').conflicts('fleet').hideHelp())

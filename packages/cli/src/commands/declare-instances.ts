@@ -49,6 +49,7 @@ export function addInstances(program: ReknitCommand): void {
     .summary('Stop a component or an instance')
     .description(`Stops instances gracefully, and keeps them down until "reknit start" or the next "reknit down". ${EXIT_CODES}`)
     .argument('<name...>', SEVERAL_NAMES)
+    .confirmsLoss()
     .locates()
     .json('instances')
     .examples('stop web', 'stop web worker', 'stop web-2 --json')
@@ -70,14 +71,15 @@ export function addInstances(program: ReknitCommand): void {
     .command('switchover')
     .summary('Make a replica the primary of a database')
     .description(
-      'Ends the writes of the primary, waits until a replica has all of them, and promotes that replica. It first names what does not replicate, such as unlogged tables; nothing else is lost. It works on any host of the database. Exit code 0: the new primary has taken a write; 1: refused or failed; 3: no agent answers.',
+      'Ends the writes of the primary, waits until a replica has all of them, and promotes that replica. It is refused if the primary has something that does not replicate, such as unlogged tables, unless --confirm gives that up. It works on any host of the database. Exit code 0: the new primary has taken a write; 1: refused or failed; 3: no agent answers.',
     )
     .argument('<name>', 'a component with  driver: postgres  or  driver: redis')
     .option('--to <host>', 'the host or instance to promote (default: the most advanced replica)')
     .option('--dry-run', 'only name what does not replicate')
+    .confirmsLoss()
     .locates()
     .json('switchover')
-    .examples('switchover db', 'switchover db --to b')
+    .examples('switchover db', 'switchover db --to b', 'switchover db --confirm db')
     .routes()
     .runs(async (name, options) => (await import('./switchover.js')).switchover(name, options));
   program

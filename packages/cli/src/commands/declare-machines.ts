@@ -120,6 +120,7 @@ function addInstall(program: ReknitCommand): void {
       '--force',
       "also replace what was changed on a host, and keep a copy of edited files; another cluster's files are never replaced",
     )
+    .confirmsLoss()
     .option('--no-start', 'install without starting, to restore a backup first')
     .option('--timeout <duration>', 'how long to wait for a host to be healthy (default: 2m)', duration('--timeout', TIMEOUT_MAX))
     .option('--dry-run', 'check the hosts, show the plan, and change nothing')

@@ -37,6 +37,7 @@ export function addUpgrade(program: ReknitCommand): void {
     .argument('[word]')
     .option('--run <command>', 'a shell command that restarts one host with the other version; it gets $HOST and $ADDRESS')
     .option('-y, --yes', 'with --run, do not ask before a restart that interrupts the store')
+    .confirmsLoss()
     .option('--check', 'only test whether the fencing watchdog of this version works on this machine')
     .option('--back', 'return to the older version')
     .option('--snapshot <file>', 'where to save the snapshot (default: ./before-upgrade-TIME.db)')

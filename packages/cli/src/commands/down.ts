@@ -20,7 +20,7 @@ import { dependenciesIn, type HostStop, stopComponents, stopFleet, stopOtherHost
 import type { MoveStep } from '@reknit/recovery';
 import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
-import type { RoutedFlags } from '../flag-values.js';
+import type { ConfirmFlag, RoutedFlags } from '../flag-values.js';
 import { WATCH_ENDED } from '../output/components.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
@@ -29,7 +29,7 @@ import { terminalFor } from '../output/terminal.js';
 import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 
-interface DownFlags extends RoutedFlags {
+interface DownFlags extends RoutedFlags, ConfirmFlag {
   readonly dryRun?: boolean;
   readonly fleet?: boolean;
   readonly handover?: boolean;
@@ -86,10 +86,10 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, ownDir: str
   const systemd = remote === undefined && !dryRun ? takeSystemd(process.env) : undefined;
   await announceStopping(systemd, dataDir);
   // After a refusal systemd would kill everything.
-  const unsaved = systemd === undefined && flags.onSignal !== true ? 'refuse' : 'warn';
-  for (const text of await databaseWarnings(site, 'the host', unsaved)) tell(text);
+  const isForced = systemd !== undefined || flags.onSignal === true;
+  for (const text of await databaseWarnings(site, 'the host', { kind: 'stop', isForced, confirm: flags.confirm })) tell(text);
   const outages = await warnOfOutages(ownDir, { host: flags.host, handsOver });
-  if (outages.length > 0 && unsaved === 'refuse' && !(dryRun || flags.yes || flags.json)) await confirmStop();
+  if (outages.length > 0 && !isForced && !(dryRun || flags.yes || flags.json)) await confirmStop();
   const { wasRunning, moves } = await (dryRun ? planStop(site, { handsOver }) : stop());
   for (const step of moves) printMove(terminal, step);
   const stopped = deployment.config.discovery === undefined ? `Stopped. The data is in ${dataDir}.` : WATCH_ENDED;

@@ -152,7 +152,7 @@ function removalIn(dataDir: string): ReturnType<typeof ownRemoval> {
 /** It runs beside the stop, which a signal demands at once. */
 async function announceStop(systemd: Systemd | undefined, dataDir: string, tell: (text: string) => void): Promise<void> {
   await announceStopping(systemd, dataDir);
-  for (const text of await databaseWarnings(dataDir, 'the host', 'warn').catch(() => [])) tell(text);
+  for (const text of await databaseWarnings(dataDir, 'the host', { kind: 'stop', isForced: true }).catch(() => [])) tell(text);
 }
 
 function firstNotes({ hint }: Foreground, secretFile: string): readonly string[] {

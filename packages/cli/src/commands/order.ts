@@ -7,7 +7,7 @@ import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, type OrderResult, subjectsOfOrder } from '@reknit/operations/orders';
 import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
-import type { QueryOptions } from '../flag-values.js';
+import type { ConfirmFlag, QueryOptions } from '../flag-values.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { failureLines } from '../output/start-summary.js';
@@ -16,6 +16,7 @@ import { userName } from '../user-name.js';
 import { restart } from './apply.js';
 
 export type OrderFlags = QueryOptions &
+  ConfirmFlag &
   Pick<OrderOptions, 'force' | 'wait'> & { readonly forAllFrom?: string; readonly verbose?: boolean };
 
 const DONE = {
@@ -56,8 +57,8 @@ async function orderEach(kind: OrderKind, target: string, isComponent: boolean, 
   const terminal = terminalFor(flags);
   const options = printingOrder(flags, terminal);
   const restarted = kind === 'restart' ? [target] : [];
-  for (const text of await databaseWarnings(siteOf(options.endpoints), restarted, flags.force ? 'warn' : 'refuse', restarted))
-    note(terminal, text);
+  const stop = { kind: 'restart', isForced: flags.force, confirm: flags.confirm } as const;
+  for (const text of await databaseWarnings(siteOf(options.endpoints), restarted, stop)) note(terminal, text);
   for (const text of kind === 'reload' ? [] : await failedJobWarnings(siteOf(options.endpoints), [target])) note(terminal, text);
   const incidents: Incident[] = [];
   try {

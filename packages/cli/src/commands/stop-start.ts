@@ -3,14 +3,15 @@
 import { databaseWarnings, failedJobWarnings, siteOf } from '@reknit/operations/cluster';
 import { type InstanceOutcome, startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { EXIT } from '../exit-codes.js';
-import type { RoutedFlags } from '../flag-values.js';
+import type { ConfirmFlag, RoutedFlags } from '../flag-values.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { terminalFor } from '../output/terminal.js';
 import { printingOrder } from './order.js';
 
-export async function stop(target: string, flags: RoutedFlags): Promise<number> {
-  for (const text of await databaseWarnings(siteOf(flags.remote), [target])) note(terminalFor(flags), text);
+export async function stop(target: string, flags: RoutedFlags & ConfirmFlag): Promise<number> {
+  for (const text of await databaseWarnings(siteOf(flags.remote), [target], { kind: 'stop', confirm: flags.confirm }))
+    note(terminalFor(flags), text);
   return show(await stopInstances(target, printingOrder(flags)), flags);
 }
 

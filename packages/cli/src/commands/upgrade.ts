@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { findCluster, unsafeSettingsIn } from '@reknit/operations/cluster';
+import { clusterIn, findCluster, readStatus, unsafeSettingsIn, whyAgentStopLoses } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import {
   checkMachine,
@@ -17,7 +17,7 @@ import {
 } from '@reknit/operations/upgrade';
 import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
-import type { QueryOptions } from '../flag-values.js';
+import type { ConfirmFlag, QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
 import { createTerminal, stepPrinter, succeed, terminalFor } from '../output/terminal.js';
 import { ownVersion } from '../version.js';
@@ -25,13 +25,16 @@ import { ownVersion } from '../version.js';
 export const isAnythingToUpgrade = async (): Promise<boolean> => singleMachine() !== undefined || (await hasMembers());
 
 type UpgradeFlags = QueryOptions &
+  ConfirmFlag &
   Pick<UpgradeOptions, 'back' | 'snapshot' | 'timeout'> & { readonly run?: string; readonly yes?: boolean };
 
-export async function upgrade({ run, yes, ...flags }: UpgradeFlags): Promise<number> {
+export async function upgrade({ run, yes, confirm, ...flags }: UpgradeFlags): Promise<number> {
   const terminal = terminalFor(flags);
   const changeHost = run === undefined ? undefined : (host: Host) => runFor(host, run);
   const beforeHost = async (dataDir: string, { name }: Host): Promise<void> => {
     terminal.endProgress();
+    const loss = whyAgentStopLoses(name, (await readStatus(clusterIn(dataDir), 'fleet')).conditions, confirm);
+    if (loss !== undefined) throw new OperationError(`do not restart host ${name} yet`, loss);
     const outages = await warnOfOutages(dataDir, { host: name, handsOver: false, keepsPrograms: true });
     if (outages.length > 0 && run !== undefined && !(yes || flags.json))
       await confirmStop(`${name} was not restarted`, 'restart it anyway, add  --yes');

@@ -305,6 +305,7 @@ export const CHINESE = {
   'Writes pause until a replica has all of them and is promoted. Clients must reconnect.':
     '写入将暂停，直到某个从库收到全部数据并被提升为主库。客户端需要重新连接。',
   'The next primary will not have {what}.': '新主库将不包含：{what}。',
+  'I accept this loss': '我接受这一损失',
   'New primary': '新主库',
   'The most advanced replica': '数据最新的从库',
   Election: '选主',

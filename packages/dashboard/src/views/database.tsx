@@ -110,7 +110,12 @@ function SwitchOver({
       label={t('Switch over')}
       kind="small"
       question={t('Change the primary of {name}?', { name })}
-      action={(fields) => ({ kind: 'switchover', component: name, ...(fields.get('to') && { to: String(fields.get('to')) }) })}
+      action={(fields) => ({
+        kind: 'switchover',
+        component: name,
+        ...(fields.get('to') && { to: String(fields.get('to')) }),
+        ...(fields.has('acceptsLoss') && { acceptsLoss: true }),
+      })}
     >
       <p>{t('Writes pause until a replica has all of them and is promoted. Clients must reconnect.')}</p>
       {unreplicated.map((what) => (
@@ -118,6 +123,12 @@ function SwitchOver({
           {t('The next primary will not have {what}.', { what })}
         </Notice>
       ))}
+      {unreplicated.length > 0 && (
+        <label class="check">
+          <input type="checkbox" name="acceptsLoss" required />
+          {t('I accept this loss')}
+        </label>
+      )}
       <label>
         {t('New primary')}
         <select name="to">

@@ -9,6 +9,8 @@ export interface Inspected {
   readonly server: LocalServer;
   readonly status: Status;
   readonly call: Call;
+  /** A planned change depends on the findings, so none may come from an earlier look. */
+  readonly isFresh?: boolean;
 }
 
 export type Findings = Partial<Inspection>;

@@ -10,6 +10,8 @@ import type { Site } from './site.js';
 const HANGING = `select from pg_stat_get_activity(null) where application_name = 'reknit' and client_port = -1 and state = 'active'
   and query_start < now() - interval '${ANSWER_MS} ms'`;
 const HANGING_MAX = 2;
+/** These checks find what a change of primary would lose. */
+const OF_LOSS = ['the settings', 'the slots', 'the unlogged tables'];
 
 export class Inspector {
   readonly #site: Site;
@@ -25,16 +27,18 @@ export class Inspector {
     this.#checks = checks;
   }
 
-  async inspect(call: Call): Promise<Inspection> {
+  async inspect(call: Call, isFresh: boolean = false): Promise<Inspection> {
     const status = await this.#server.statusIfUp(call);
     if (status === undefined) throw new NotUp('PostgreSQL takes no connections now');
-    const inspected = { site: this.#site, server: this.#server, status, call };
+    const inspected = { site: this.#site, server: this.#server, status, call, isFresh };
     const all: Findings[] = [];
     for (const [topic, check] of Object.entries(this.#checks)) all.push(await this.#run(topic, check, inspected));
     return {
       problems: all.flatMap(({ problems = [] }) => problems),
       unreplicated: all.flatMap(({ unreplicated = [] }) => unreplicated),
       settings: Object.fromEntries(all.flatMap(({ settings = {} }) => Object.entries(settings))),
+      declared: Object.fromEntries(Object.keys(this.#site.instance.settings.settings ?? {}).map((name) => [name, ''])),
+      survivesRestart: true,
     };
   }
 
@@ -53,9 +57,10 @@ export class Inspector {
     } catch (error) {
       const last = this.#last.get(topic);
       if (error instanceof NotUp || inspected.call.signal.aborted) throw error;
+      this.#mayHang ||= error instanceof NoAnswer;
+      if (inspected.isFresh === true && OF_LOSS.includes(topic)) throw error;
       if (!(error instanceof NoAnswer))
         return { ...last, problems: [`Reknit cannot inspect ${topic} (${messageOf(error)}): look at the server's log`] };
-      this.#mayHang = true;
       if (last === undefined) throw error;
       return last;
     }

@@ -230,9 +230,9 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
     await installRestored(this.#parts.site, dataset, call);
   }
 
-  async inspect(call: Call): Promise<Inspection> {
+  async inspect(call: Call, isFresh: boolean = false): Promise<Inspection> {
     await this.#expireTail();
-    return { ...(await this.#parts.inspector.inspect(call)), ...notesOn(this.#instance, call) };
+    return { ...(await this.#parts.inspector.inspect(call, isFresh)), ...notesOn(this.#instance, call) };
   }
 
   async activity(call: Call): Promise<DatabaseActivity> {

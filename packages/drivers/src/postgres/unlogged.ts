@@ -40,7 +40,7 @@ export class UnloggedTables {
 
   async check(inspected: Inspected): Promise<Findings> {
     if (inspected.status.isStandby) return {};
-    if (performance.now() >= this.#dueAt) await this.#look(inspected);
+    if (inspected.isFresh === true || performance.now() >= this.#dueAt) await this.#look(inspected);
     const names = [...this.#known.values()].flatMap((each) => each.names);
     return { unreplicated: listed('unlogged table', names).map((tables) => `the rows of ${tables}`) };
   }

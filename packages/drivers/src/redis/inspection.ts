@@ -9,7 +9,7 @@ import { DEFAULT_ACCOUNT } from './passwords.js';
 import { AT_MAXCLIENTS } from './refusals.js';
 import { isReplicationUser } from './replica-logins.js';
 import { SERVER_DEFAULTS } from './server-defaults.js';
-import { PASSWORD_VARIABLE, persistenceOf, type RedisSettings, usersOf } from './settings.js';
+import { directivesOf, PASSWORD_VARIABLE, persistenceOf, type RedisSettings, textsOf, usersOf } from './settings.js';
 
 /** The values in force if nothing is declared. Only others are reported. */
 const COMPARED: Readonly<Record<string, string>> = {
@@ -59,7 +59,16 @@ export function inspectionOf(server: Inspected): Inspection {
     problems: [...problemsOf(server), ...unsaved.map(({ what, cure }) => `a restart or a failover loses ${what}; ${cure}`)],
     unreplicated: isPrimary(info) ? unsaved.map(({ what }) => what) : [],
     settings: { ...Object.fromEntries(changed), ...(rules.length === 0 ? {} : { user: `checksum ${checksumOf(rules)}` }) },
+    declared: declaredValues(declared),
   };
+}
+
+function declaredValues(declared: RedisSettings): Record<string, string> {
+  const directives = directivesOf(declared);
+  const values = Object.keys(COMPARED).flatMap((name) =>
+    name in directives ? [[name, textsOf(directives, name).join(' ')]] : [],
+  );
+  return { ...Object.fromEntries(values), ...('user' in directives && { user: checksumOf(textsOf(directives, 'user')) }) };
 }
 
 export function activityOf(info: Info): DatabaseActivity {

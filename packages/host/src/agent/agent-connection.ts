@@ -122,8 +122,10 @@ export function connectionOf(client: AgentClient, name: string) {
     apply: (request: InputOf<'apply'>) => call('apply', request),
     rollout: (after: number) => call('rollout', { after }),
     cancelRollout: (by: string) => call('cancel-rollout', { by }),
-    restartComponent: (component: string, by: string) => call('restart-component', { component, by }),
-    switchover: (component: string, { to, by = OPERATOR }: Options<'switchover'>) => call('switchover', { component, to, by }),
+    restartComponent: (component: string, by: string, confirm?: readonly string[]) =>
+      call('restart-component', { component, by, confirm }),
+    switchover: (component: string, { by = OPERATOR, ...order }: Options<'switchover'>) =>
+      call('switchover', { component, by, ...order }),
     copies: (component: string) => call('copies', { component }),
     chooseCopy: (choice: InputOf<'choose-copy'>) => call('choose-copy', choice),
     useStore: async (store: ExistingEtcd): Promise<void> => void (await call('use-store', { store })),

@@ -165,6 +165,8 @@ export const INSPECTION = v.object({
   notes: v.optional(list(v.string())),
   unreplicated: list(v.string()),
   settings: v.record(v.string(), v.string()),
+  declared: v.optional(v.record(v.string(), v.string())),
+  survivesRestart: v.optional(v.boolean()),
 });
 
 export const ASK = v.object({
@@ -230,6 +232,7 @@ export const SWITCHOVER_REQUEST = v.object({
   epoch: time,
   to: v.optional(v.string()),
   by: v.string(),
+  acceptsLoss: v.optional(v.boolean()),
 });
 
 export const VERIFICATION = v.object({

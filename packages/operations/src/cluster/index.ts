@@ -22,7 +22,7 @@ export { requireLinux } from './checks/require-linux.js';
 export { keepDeployed, refusalOf, type UnsafeSetting, unsafeSettingsIn } from './checks/unsafe-declarations.js';
 export { chooseCopy, listCopies, planChoice } from './databases/copies.js';
 export { backUpDatabase, otherHostOfDatabase, restoreDatabase } from './databases/database-backup.js';
-export { databaseWarnings, describeUnreplicated } from './databases/database-warnings.js';
+export { databaseWarnings, describeUnreplicated, whyAgentStopLoses } from './databases/database-warnings.js';
 export { databasesMeant } from './databases/only-database.js';
 export { askForPasswords, differingPasswords, warningsOfPasswords } from './databases/passwords.js';
 export { switchOver, unreplicatedBy } from './databases/switchover.js';

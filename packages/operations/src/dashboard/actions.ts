@@ -80,8 +80,8 @@ export const ACTIONS = {
     input: v.object({ target: NAME }),
     async run({ target }, actor) {
       if (isComponentAt(actor.cluster.dataDir, target)) return await rollOut({ kind: 'restart', name: target }, actor);
-      // This refuses to stop a database whose writes nobody can save.
-      await databaseWarnings(actor.cluster.dataDir, [target]);
+      // This refuses a restart that would lose something of a database.
+      await databaseWarnings(actor.cluster.dataDir, [target], { kind: 'restart' });
       return outcomeOfOrder('restart', await giveOrder('restart', target, orderOptions('restart', actor)));
     },
   }),
@@ -106,9 +106,9 @@ export const ACTIONS = {
   }),
   /** `to` is a host or an instance. Without it the primary chooses. */
   switchover: action({
-    input: v.object({ component: NAME, to: v.exactOptional(NAME) }),
-    async run({ component, to }, { cluster, by }) {
-      const result = await switchOver(component, { to, by }, cluster);
+    input: v.object({ component: NAME, to: v.exactOptional(NAME), acceptsLoss: v.exactOptional(v.boolean()) }),
+    async run({ component, ...order }, { cluster, by }) {
+      const result = await switchOver(component, { ...order, by }, cluster);
       return { message: `${result.to} is the primary instead of ${result.from}, and has taken a write` };
     },
   }),

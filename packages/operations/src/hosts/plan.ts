@@ -5,7 +5,16 @@
 
 import type { ProcessComponent } from '@reknit/drivers';
 import type { RosterHost } from '@reknit/host/agent';
-import { hasKeptCopy, lacksMajority, type Outage, outagesAfterStop, type RoleReport, sayKeptFiles } from '@reknit/recovery';
+import {
+  hasKeptCopy,
+  lacksMajority,
+  lostByChange,
+  type Outage,
+  outagesAfterStop,
+  type RoleReport,
+  refusalOfLoss,
+  sayKeptFiles,
+} from '@reknit/recovery';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
 import { plural } from '../common/format.js';
@@ -240,6 +249,12 @@ export function refuseImpossible(situation: Situation): void {
       `host ${old.name} has a kept copy of ${kept.component}, which may hold writes that the primary lacks`,
       `first promote or discard ${kept.subject} with  reknit copies ${kept.component}`,
     );
+  for (const { component, inspection } of reportOf(seen, old.name)?.replicas?.filter(({ term }) => term !== undefined) ?? []) {
+    const lost = lostByChange(inspection, []);
+    // The only instance has nobody to hand over to before the new host has its copy. The drain refuses then.
+    if (lost.length > 0 && rolesOf(seen, component).length > 1)
+      throw new OperationError(`host ${old.name} has the primary of ${component}`, refusalOfLoss(component, lost));
+  }
   const shards = shardsOn(seen, memberOn(seen, old));
   const lack = whyNoMajorityWithout(situation, old);
   if (lack !== undefined)

@@ -20,6 +20,8 @@ import { type Ended, failureOf } from './ssh.js';
 export interface ExecuteOptions {
   readonly back?: boolean;
   readonly start?: boolean;
+  /** The databases that may give up what does not replicate, when the host of their primary is restarted. */
+  readonly confirm?: readonly string[];
   /** How many milliseconds a host may take to become healthy. */
   readonly timeout?: number;
   readonly onStep: OnStep;
@@ -129,6 +131,8 @@ export class Executor {
     const awaitsSwap = this.#outdated.has(first) && first.plan.program !== undefined;
     const snapshot = `${this.#folder.data}/before-upgrade-${new Date().toISOString().replace(/[-:.]/g, '')}.db`;
     const words = ['upgrade', '--json', `--timeout=${this.#timeoutMs}ms`, isBack ? '--back' : `--snapshot=${snapshot}`];
+    const { confirm = [] } = this.#options;
+    if (confirm.length > 0) words.push(`--confirm=${confirm.join(',')}`);
     const ended = await first.host.reknit(words, { home: awaitsSwap === isBack ? 'current' : 'next' });
     if (ended.code === 0) return JSON.parse(ended.output);
     throw new OperationError(`reknit upgrade  has stopped on ${first.host.name}`, failureOf(ended));
@@ -136,6 +140,8 @@ export class Executor {
 
   async #restart(each: PlannedHost, swap: Swap | undefined = swapOf(each)): Promise<void> {
     const { host, plan } = each;
+    const loss = plan.isRunning ? await host.whyRestartLoses(this.#options.confirm) : undefined;
+    if (loss !== undefined) throw new OperationError(`host ${host.name} was not restarted`, loss);
     this.#healthy.clear();
     this.#onStep('begun', `${host.name}: replacing the agent; its programs keep running`);
     await host.replaceAgent({ swap, yaml: plan.isRunning ? plan.yaml : undefined });

@@ -99,7 +99,7 @@ async function planAll(
   folder: FleetFolder,
   hosts: readonly RemoteHost[],
   release: Release | undefined,
-  { force = false, start = true }: InstallOptions,
+  { force = false, start = true, confirm }: InstallOptions,
 ): Promise<{ readonly hosts: readonly PlannedHost[]; readonly problems: readonly Problem[] }> {
   const machines = hosts.map(({ machine }) => machine);
   const situation = { folder, machines, release, force, start, members: await membersOf(hosts) };
@@ -109,7 +109,8 @@ async function planAll(
       const { isActive, isPending, isLocked } = host.machine.facts;
       const texts = isLocked ? ['another  reknit install  is running; wait for it'] : problemsOf(situation, host.machine, plan);
       const mayDrift = texts.length === 0 && plan.restarts && plan.obeysFile && isActive && !isPending && !force;
-      return (mayDrift ? await driftOf(folder, host) : texts).map((text) => ({ host: host.name, text }));
+      const loss = texts.length === 0 && plan.restarts && isActive ? await host.whyRestartLoses(confirm) : undefined;
+      return [mayDrift ? await driftOf(folder, host) : texts, loss ?? []].flat().map((text) => ({ host: host.name, text }));
     }),
   );
   const ofFleet = [...problemsOfFleet(situation), ...refusedAtFirstStart(folder, machines)];

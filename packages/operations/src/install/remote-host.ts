@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { attempt, shellWord, utf8Encode } from '@reknit/base';
 import type { HealthCondition } from '@reknit/recovery';
+import { whyAgentStopLoses } from '../cluster/databases/database-warnings.js';
 import { warnings } from '../common/progress.js';
 import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';
 import { type FleetFolder, type FleetMachine, type MachineFile, UNIT, withMountsOf, YAML } from './fleet-folder.js';
@@ -100,6 +101,12 @@ export class RemoteHost {
     if (problems.length > 0 && problems.every(({ kind }) => kind === 'revision')) return undefined;
     const bad = problems.map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);
     return bad.join('; ') || failureOf({ ...ended, output: 'its agent does not answer' });
+  }
+
+  /** @param confirm the databases that may give up what does not replicate */
+  async whyRestartLoses(confirm: readonly string[] | undefined): Promise<string | undefined> {
+    const { output } = await this.reknit(['status', '--json']);
+    return whyAgentStopLoses(this.name, attempt(() => JSON.parse(output).conditions) ?? [], confirm);
   }
 
   /** Returns undefined if the host runs what this file of its configuration directory declares. */

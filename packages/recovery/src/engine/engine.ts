@@ -356,6 +356,11 @@ export class Engine {
     return backup;
   }
 
+  /** Afterwards `status` says what a change of this host's primaries would lose now. Never rejects. */
+  async inspectPrimaries(): Promise<void> {
+    await this.#replication?.inspectPrimaries();
+  }
+
   /** Moves this host's primaries away before a planned stop, as far as that is possible. Never rejects. */
   async handOverPrimaries(by: string): Promise<void> {
     await this.#replication?.handOver(by);

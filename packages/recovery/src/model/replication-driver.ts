@@ -163,6 +163,10 @@ export interface Inspection {
   readonly unreplicated: readonly string[];
   /** The settings in force that should be equal on all instances, without secrets. An absent one has its default. */
   readonly settings: Readonly<Record<string, string>>;
+  /** What its declaration says of such settings. Instances that differ here are meant to differ there. */
+  readonly declared?: Readonly<Record<string, string>> | undefined;
+  /** What it does not replicate is in its files, so a restart keeps that if it stays the primary. */
+  readonly survivesRestart?: boolean | undefined;
 }
 
 export interface Call {
@@ -234,8 +238,11 @@ export interface ReplicationDriver {
   installRestored?(dataset: string, call: Call): Promise<void>;
   /** It is called once a `fault` of a running instance is over, to mend what that may have damaged. */
   repairFiles?(call: Call): Promise<void>;
-  /** It is called every few seconds on a running instance. It may undo a setting that would break a guarantee. */
-  inspect?(call: Call): Promise<Inspection>;
+  /**
+   * It is called every few seconds on a running instance. It may undo a setting that would break a guarantee.
+   * @param isFresh a planned change depends on `unreplicated` and `settings`, so it fails rather than repeat what it found earlier
+   */
+  inspect?(call: Call, isFresh?: boolean): Promise<Inspection>;
   /**
    * Writes and reads back through this address as a client would, and checks that this instance has served it. It is called every
    * few seconds, so it is cheap and leaves no line in the server's log. A failure causes no failover by itself.

@@ -51,6 +51,8 @@ export interface SubjectStatus {
   readonly hasKeptCopy?: true;
   /** What the primary of its database has, and does not replicate. */
   readonly unreplicated?: readonly string[];
+  /** It is that primary, and keeps all of that if it restarts in place. */
+  readonly keepsUnreplicated?: true;
   /** What is known of the files that it keeps on the host that has it. */
   readonly files?: KeptFiles;
   /** It is declared for several hosts. This is present only together with `files`. */

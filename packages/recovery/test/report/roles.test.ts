@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { lostByChange } from '../../src/databases/replication/unreplicated.js';
 import { conditionOf } from '../../src/report/health/condition.js';
 import { withRoles } from '../../src/report/health/roles.js';
-import { unsharedSettings } from '../../src/report/health/setting-differences.js';
 import { duePages, followEpisodes } from '../../src/report/pages/paging.js';
 
 const position = { history: 'one', offset: 9_000_000 };
@@ -69,7 +69,7 @@ test('differing settings and what does not replicate are named, and change no st
   expect(condition).toMatchObject({
     state: 'ok',
     differences: ['jit differs: off (db-1), the default (db-2)'],
-    unreplicated: ['a table'],
+    unreplicated: ['a table', "the primary's own jit"],
   });
   expect(condition.reason).toMatch(/jit differs.*would lose a table/);
 });
@@ -89,9 +89,15 @@ test('an instance of an older agent, which reports no settings, is not said to d
 });
 
 test('access rules that only the primary has are named before it changes', () => {
-  const withRules = (digest) => ({ settings: { ssl: 'on', 'pg_hba.conf': digest } });
-  expect(unsharedSettings([withRules('#1'), withRules('#2')])).toEqual([expect.stringMatching(/^the same pg_hba.conf, where/)]);
-  expect(unsharedSettings([withRules('#1'), withRules('#1')])).toEqual([]);
+  const withRules = (digest) => ({ unreplicated: [], settings: { ssl: 'on', 'pg_hba.conf': digest } });
+  expect(lostByChange(withRules('#1'), [withRules('#2')])).toEqual(["the primary's own pg_hba.conf"]);
+  expect(lostByChange(withRules('#1'), [withRules('#1')])).toEqual([]);
+});
+
+test('a setting that a rollout has given only to the replicas so far is no loss, but one that was changed at run time is', () => {
+  const withLimit = (maxmemory, declared) => ({ unreplicated: [], settings: { maxmemory }, declared: { maxmemory: declared } });
+  expect(lostByChange(withLimit('1000', '1k'), [withLimit('2000', '2k')])).toEqual([]);
+  expect(lostByChange(withLimit('1000', '2k'), [withLimit('2000', '2k')])).toEqual(["the primary's own maxmemory"]);
 });
 
 test.each([

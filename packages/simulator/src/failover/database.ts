@@ -54,6 +54,8 @@ export class Database {
   replayStoppedAt: number | undefined;
   /** Only a start as a primary after a clean shutdown keeps them. */
   hasUnloggedRows = false;
+  /** What else only this instance has, such as a slot. */
+  unreplicated: readonly string[] = [];
   startsAs: 'replica' | 'primary' = 'replica';
   /** How often its files were repaired. */
   repairs = 0;

@@ -64,7 +64,8 @@ export class SimulatedDriver implements ReplicationDriver {
     return this.#call(() => ({
       problems: [],
       settings: {},
-      unreplicated: this.#database.hasUnloggedRows ? ['its unlogged rows'] : [],
+      survivesRestart: this.#database.kind === 'durable',
+      unreplicated: [...(this.#database.hasUnloggedRows ? ['its unlogged rows'] : []), ...this.#database.unreplicated],
     }));
   }
 

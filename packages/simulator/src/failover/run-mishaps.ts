@@ -143,7 +143,7 @@ class MishapRun {
       const event = this.#pick(['nothing', 'switchover', 'crash', 'restart']);
       if (event === 'restart') await this.#stop(site.hosts, 'in order');
       this.#takeSnapshots();
-      if (event === 'switchover') site.switchOver(site.primary);
+      if (event === 'switchover') site.switchOver(site.primary, undefined, { acceptsLoss: true });
       if (event === 'crash') site.primary.database.end('killed');
     } while (world.random.chance(0.4));
     await world.run(1000);

@@ -80,9 +80,15 @@ export class FailoverSite implements Site {
     this.cut(name, [STORE, ...this.hosts.map((each) => each.name)]);
   }
 
-  switchOver(from: Host, to?: string): void {
+  switchOver(from: Host, to?: string, { acceptsLoss }: { readonly acceptsLoss?: true } = {}): void {
     const { agent } = from;
-    const request = { id: `${++this.#requests}`, epoch: this.record?.epoch ?? 0, to, by: 'an operator' };
+    const request = {
+      id: `${++this.#requests}`,
+      epoch: this.record?.epoch ?? 0,
+      to,
+      by: 'an operator',
+      ...(acceptsLoss && { acceptsLoss }),
+    };
     agent?.deliver(() => agent.role.requestSwitchover(request));
   }
 

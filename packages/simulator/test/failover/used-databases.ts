@@ -203,10 +203,26 @@ export const USED_DATABASE_SCENARIOS = {
     await site.settle();
     demand(site.primary === target, 'the chosen replica is promoted');
   }),
-  'a switchover names what does not replicate before it ends the writes': scenario(SYNC, async (site) => {
+  'a switchover is refused for unlogged rows that the last inspection has not seen': scenario(SYNC, async (site) => {
+    site.primary.database.hasUnloggedRows = true;
+    site.switchOver(site.primary);
+    await killsNothing(site, 15_000);
+    demand(/would lose its unlogged rows.*--confirm/.test(reportOf(site).refusal?.text ?? ''), 'the refusal names the loss');
+  }),
+  'a primary that gets unlogged rows during a switchover returns with them': scenario(SYNC, async (site) => {
+    const old = site.primary;
+    const isHandingOver = (): boolean => site.world.log.some((line) => line.includes('hands over to'));
+    site.switchOver(old);
+    demand(await site.world.runUntil(isHandingOver, 5000), 'the switchover begins');
+    old.database.hasUnloggedRows = true;
+    await site.world.run(15_000);
+    demand(site.world.log.filter((line) => line.includes('is the primary, in epoch')).length > 1, 'it has stopped');
+    demand(old.database.takesWrites && old.database.hasUnloggedRows, 'it returns with its rows');
+  }),
+  'a switchover that accepts the loss names it before it ends the writes': scenario(SYNC, async (site) => {
     const { database } = site.primary;
     database.hasUnloggedRows = true;
-    site.switchOver(site.primary);
+    site.switchOver(site.primary, undefined, { acceptsLoss: true });
     await site.world.runUntil(() => !database.takesWrites, 5000);
     demand(
       site.world.log.some((line) => line.includes('will not have its unlogged rows')),

@@ -172,6 +172,7 @@ export const STEP = v.object({
   isDrained: mark('The step failed while the instance was drained.'),
   wasKilled: mark('The process that the step stopped had not exited at the end of stop.grace, and was killed.'),
   handsOver: mark(),
+  acceptsLoss: mark(),
   dataset: v.optional(text('the dataset on which the step verifies a write')),
   isOwned: mark('The step has only begun to watch a unit or a container.'),
   isClosing: mark('The step only checks that a changed instance runs in the end. If it fails, the declaration stays in force.'),

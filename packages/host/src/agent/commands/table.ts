@@ -62,12 +62,16 @@ const STOP_OUTCOME = oneOf(['terminated', 'killed', 'already-gone', 'still-there
 const STOP_AFTER_ANSWER_MS = 50;
 
 export const COMMANDS = {
-  /** `withEvidence` adds all that the conditions are derived from, and makes the agent read from the store once more. */
+  /**
+   * `withEvidence` adds all that the conditions are derived from, and makes the agent read from the store once more.
+   * `inspects` makes it look first at what its primaries do not replicate.
+   */
   status: query({
-    input: v.object({ withEvidence: v.exactOptional(flag()) }),
+    input: v.object({ withEvidence: v.exactOptional(flag()), inspects: v.exactOptional(flag()) }),
     result: STATUS,
     callers: ['socket', 'action', 'peer'],
-    async handle({ withEvidence }, { engine, runtime, specification, describe }) {
+    async handle({ withEvidence, inspects }, { engine, runtime, specification, describe }) {
+      if (inspects === true) await engine.inspectPrimaries();
       const evidence = withEvidence === true ? await engine.freshEvidence() : undefined;
       return { ...engine.status(), process: runtime.processes.self, declaration: specification.report, evidence, ...describe() };
     },
@@ -204,6 +208,7 @@ export const COMMANDS = {
       scope: oneOf(['everything', 'instances']),
       dryRun: flag(),
       basedOn: v.exactOptional(number()),
+      confirm: v.optional(texts()),
     }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
@@ -246,10 +251,10 @@ export const COMMANDS = {
   }),
   /** Restarts its instances on this host one by one, as a rollout. */
   'restart-component': command({
-    input: v.object({ component: TEXT, by: TEXT }),
+    input: v.object({ component: TEXT, by: TEXT, confirm: v.optional(texts()) }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
-    handle: ({ component, by }, { rollouts }) => rollouts.restart(component, by),
+    handle: ({ component, by, confirm }, { rollouts }) => rollouts.restart(component, by, confirm),
   }),
   /** Answers as soon as the report's sequence differs from `after`, so at once for 0. */
   rollout: query({
@@ -260,7 +265,7 @@ export const COMMANDS = {
   }),
   /** `to` is a host or an instance. The answer comes once the new primary has verified a write. */
   switchover: command({
-    input: v.object({ component: TEXT, to: v.optional(TEXT), by: TEXT }),
+    input: v.object({ component: TEXT, to: v.optional(TEXT), by: TEXT, acceptsLoss: v.optional(flag()) }),
     result: SWITCHOVER,
     callers: ['socket', 'action', 'peer'],
     runsOn: 'component-host',

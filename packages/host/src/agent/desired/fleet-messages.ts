@@ -9,6 +9,7 @@ export type FleetReply = FleetAnswer | { readonly loop: string };
 
 const by = v.pipe(v.string(), v.nonEmpty());
 const check = { scope: v.picklist(['everything', 'instances']), readsLinks: v.boolean() };
+const confirm = v.optional(v.array(v.string()));
 const stamp = FLEET_RECORD.fields!.stamp!;
 const backAgoMs = v.record(v.string(), v.number());
 
@@ -21,8 +22,9 @@ const request: v.GenericSchema = v.variant('kind', [
     ...check,
     dryRun: v.boolean(),
     basedOn: v.optional(v.number()),
+    confirm,
   }),
-  v.object({ kind: v.literal('restart'), component: v.string(), by }),
+  v.object({ kind: v.literal('restart'), component: v.string(), by, confirm }),
   v.object({ kind: v.literal('cancel'), by }),
   v.object({ kind: v.literal('read') }),
 ]);

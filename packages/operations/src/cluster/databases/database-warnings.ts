@@ -1,10 +1,9 @@
-// Names what a database would lose by a stop or by a change of primary, before a command causes one.
+// Refuses a command that would lose something of a database by a stop or by a change of primary, or names what it gives up.
 
-import { databaseUpdate, type ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/drivers';
 import type { AgentConnection } from '@reknit/host/agent';
-import type { SubjectStatus } from '@reknit/recovery';
+import { addConfirm, describeLoss, type HealthCondition, type HealthEvidence, type SubjectStatus } from '@reknit/recovery';
 import { OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { askAgent } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { declaredAt, type Site } from '../agent/site.js';
@@ -12,8 +11,8 @@ import { declaredAt, type Site } from '../agent/site.js';
 export const describeUnreplicated = (component: string, text: string): string =>
   `warning: the next primary of ${component} will not have ${text}`;
 
-const describeAtRisk = (component: string, text: string): string =>
-  `warning: if a replica of ${component} is promoted before its primary is back, it will not have ${text}`;
+const describeInPlace = (subject: string, kept: readonly string[]): string =>
+  `${subject} restarts without a switchover, to keep ${kept.join(', and ')}; writes pause meanwhile`;
 
 const describeUnsaved = (subject: string, why: string): string =>
   `warning: ${subject} cannot save its latest writes, because ${why}; fix that before its stop.grace ends, or they are lost`;
@@ -24,27 +23,50 @@ const refuseUnsaved = (subject: string, why: string, pid: number | undefined): O
     `fix that and try again, or give them up with  kill -9 ${pid}`,
   );
 
-/**
- * Returns the warnings for a command that stops these components or instances on this host.
- * @param stopped `the host` changes a primary only in a fleet
- * @param unsaved what to do about writes that only the memory of a stopped instance holds
- * @param inPlace those of `stopped` that restart without a switchover
- * @throws OperationError
- */
-export async function databaseWarnings(
-  site: Site | undefined,
-  stopped: readonly string[] | 'the host',
-  unsaved: 'refuse' | 'warn' = 'refuse',
-  inPlace: readonly string[] = [],
-): Promise<readonly string[]> {
-  if (site === undefined || stopped.length === 0) return [];
-  const components = declaredAt(site)?.components ?? [];
-  if (instancesAmong(components, stopped).length === 0) return [];
-  // An agent that is just exiting must not fail the command.
-  const read = (agent: AgentConnection) => agent.status().catch(() => undefined);
-  const status = typeof site === 'string' ? (await queryAgent(site, read)).answer : await askAgent(site, undefined, read);
-  return warningsOfDatabases({ components, subjects: status?.subjects ?? [] }, stopped, unsaved, inPlace);
+type Stopped = readonly string[] | 'the host';
+
+export interface StopOrder {
+  /** After a `restart` the instances return at once. With `stop-fleet` no replica stays that could be promoted. */
+  readonly kind: 'restart' | 'stop' | 'stop-fleet';
+  /** A signal or a shutdown asks for it, or `--force` does, so it is not refused. */
+  readonly isForced?: boolean | undefined;
+  /** The databases that may give up what does not replicate. */
+  readonly confirm?: readonly string[] | undefined;
 }
+
+/** Returns the warnings for a command that stops these components or instances on this host. @throws OperationError */
+export async function databaseWarnings(site: Site | undefined, stopped: Stopped, order: StopOrder): Promise<readonly string[]> {
+  if (site === undefined || stopped.length === 0) return [];
+  const instances = instancesAmong(declaredAt(site)?.components ?? [], stopped);
+  if (instances.length === 0) return [];
+  const { kind, isForced = false, confirm = [] } = order;
+  const mayLose = instances.some(({ successors }) => kind !== 'stop-fleet' && successors.length > 0);
+  const wanted = mayLose && !isForced ? { inspects: true, withEvidence: kind === 'stop' } : {};
+  // An agent that is just exiting must not fail the command.
+  const read = (agent: AgentConnection) => agent.status(wanted).catch(() => undefined);
+  const status = typeof site === 'string' ? (await queryAgent(site, read)).answer : await askAgent(site, undefined, read);
+  const subjects = status?.subjects ?? [];
+  const isStoppedHere = (name: string): boolean =>
+    subjects.some(({ subject }) => subject === name) && instances.some(({ subject }) => subject === name);
+  return instances.flatMap(({ component, subject, successors }) => {
+    const own = subjects.find((each) => each.subject === subject);
+    const ofUnsaved = warningsOfUnsaved(own, isForced);
+    const isReplaced = successors.some((each) => !isStoppedHere(each) && !isStoppedOnRequest(each, status?.evidence));
+    if (kind === 'stop-fleet' || !isReplaced || own?.isPrimary !== true || own.unreplicated === undefined) return ofUnsaved;
+    if (kind === 'restart' && own.keepsUnreplicated === true) return [...ofUnsaved, describeInPlace(subject, own.unreplicated)];
+    if (isForced || confirm.includes(component))
+      return [...ofUnsaved, ...own.unreplicated.map((text) => describeUnreplicated(component, text))];
+    throw new OperationError(
+      `nothing was stopped: ${subject} is the primary, and ${describeLoss(component, own.unreplicated)}`,
+      addConfirm([component]),
+    );
+  });
+}
+
+const isStoppedOnRequest = (name: string, evidence: HealthEvidence | undefined): boolean =>
+  (evidence?.hosts ?? []).some(({ report }) =>
+    report?.subjects.some(({ subject, activity }) => subject === name && (activity === 'stopped' || report.isStopping)),
+  );
 
 /** What runs on one host, or on all. */
 export interface Running {
@@ -52,39 +74,56 @@ export interface Running {
   readonly subjects: readonly SubjectStatus[];
 }
 
-const instancesAmong = (components: Running['components'], stopped: readonly string[] | 'the host') =>
+const instancesAmong = (components: Running['components'], stopped: Stopped) =>
   components
-    .flatMap(({ name: component, replication }) => (replication?.peers ?? []).map((peer) => ({ ...peer, component })))
+    .flatMap(({ name: component, replication: { peers = [], neverPromote = [] } = {} }) =>
+      peers.map(({ subject }) => ({
+        component,
+        subject,
+        successors: peers.flatMap((each) => (each.subject === subject || neverPromote.includes(each.name) ? [] : each.subject)),
+      })),
+    )
     .filter(({ component, subject }) => stopped === 'the host' || stopped.includes(component) || stopped.includes(subject));
 
-/** Names the databases that take these components without a switchover. */
-export const restartedInPlace = (dataDir: string, components: Running['components']): readonly string[] =>
-  (readAgentConfig(dataDir)?.components ?? [])
-    .filter((old) => components.some((next) => next.name === old.name && databaseUpdate(old, next) === 'restart-primary-first'))
-    .map(({ name }) => name);
+/** @throws OperationError unless the stop is forced */
+function warningsOfUnsaved(own: SubjectStatus | undefined, isForced: boolean): readonly string[] {
+  if (own?.whyUnsaved === undefined) return [];
+  if (!isForced) throw refuseUnsaved(own.subject, own.whyUnsaved, own.process?.pid);
+  return [describeUnsaved(own.subject, own.whyUnsaved)];
+}
 
-/** As `databaseWarnings`, for a caller that knows what runs. @throws OperationError */
-export function warningsOfDatabases(
+/** Says how a rollout treats the primaries of these components. The agent refuses a loss that is not confirmed. @throws OperationError */
+export function warningsOfRollout(
   { components, subjects }: Running,
-  stopped: readonly string[] | 'the host',
-  unsaved: 'refuse' | 'warn' = 'refuse',
-  inPlace: readonly string[] = [],
+  restarted: readonly string[],
+  confirm: readonly string[] = [],
 ): readonly string[] {
-  return instancesAmong(components, stopped).flatMap(({ component, subject, host }) => {
-    const {
-      unreplicated = [],
-      isPrimary,
-      restartsInPlace,
-      whyUnsaved,
-      process,
-    } = subjects.find((each) => each.subject === subject) ?? {};
-    if (whyUnsaved !== undefined && unsaved === 'refuse') throw refuseUnsaved(subject, whyUnsaved, process?.pid);
-    const changesPrimary = isPrimary === true && (stopped !== 'the host' || host !== undefined);
-    const mayStay = restartsInPlace === true || inPlace.includes(component) || inPlace.includes(subject);
-    const describe = mayStay ? describeAtRisk : describeUnreplicated;
-    return [
-      ...(whyUnsaved === undefined ? [] : [describeUnsaved(subject, whyUnsaved)]),
-      ...(changesPrimary ? unreplicated.map((text) => describe(component, text)) : []),
-    ];
+  return instancesAmong(components, restarted).flatMap(({ component, subject }) => {
+    const own = subjects.find((each) => each.subject === subject);
+    warningsOfUnsaved(own, false);
+    if (own?.isPrimary !== true || own.unreplicated === undefined) return [];
+    return own.keepsUnreplicated === true && !confirm.includes(component)
+      ? [describeInPlace(subject, own.unreplicated)]
+      : own.unreplicated.map((text) => describeUnreplicated(component, text));
   });
+}
+
+/**
+ * The agent of a fleet hands its primaries over when it is stopped, and a signal is never refused. So whoever is about to send one asks
+ * here first. Returns the cause and the cure.
+ */
+export function whyAgentStopLoses(
+  host: string,
+  conditions: readonly HealthCondition[],
+  confirm: readonly string[] = [],
+): string | undefined {
+  const losing = conditions.filter(
+    ({ name, roles = [], unreplicated }) =>
+      unreplicated !== undefined &&
+      !confirm.includes(name) &&
+      roles.some((each) => each.role === 'primary' && each.host === host),
+  );
+  if (losing.length === 0) return undefined;
+  const losses = losing.map(({ name, unreplicated = [] }) => describeLoss(name, unreplicated));
+  return `its restart causes a switchover, and ${losses.join(', and ')}; ${addConfirm([...confirm, ...losing.map(({ name }) => name)])}`;
 }

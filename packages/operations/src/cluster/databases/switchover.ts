@@ -7,7 +7,7 @@ import { askAgent, subjectsNamed } from '../agent/agent-request.js';
 import { declaredAt, siteOf } from '../agent/site.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';
 
-type SwitchoverRequest = Pick<SwitchoverOrder, 'to' | 'by'>;
+type SwitchoverRequest = Pick<SwitchoverOrder, 'to' | 'by' | 'acceptsLoss'>;
 
 /** Resolves once the new primary has verified a write. @throws OperationError */
 export function switchOver(name: string, request: SwitchoverRequest, cluster?: ClusterChoice): Promise<Switchover> {
@@ -15,11 +15,11 @@ export function switchOver(name: string, request: SwitchoverRequest, cluster?: C
   return askAgent(cluster, name, (agent) => agent.switchover(name, request));
 }
 
-/** Returns what a switchover would lose, as of a few seconds ago. @throws OperationError */
+/** Returns what a switchover would lose. For a primary on another host that is a few seconds old. @throws OperationError */
 export async function unreplicatedBy(name: string, cluster?: ClusterChoice): Promise<readonly string[]> {
   requireDatabase(name, cluster);
   const instances = subjectsNamed(siteOf(cluster), name);
-  const { subjects } = await askAgent(cluster, name, (agent) => agent.status());
+  const { subjects } = await askAgent(cluster, name, (agent) => agent.status({ inspects: true }));
   return subjects.find(({ subject, unreplicated }) => instances.includes(subject) && unreplicated)?.unreplicated ?? [];
 }
 

@@ -15,7 +15,7 @@ import { checkBackupFiles } from '../checks/check-backup.js';
 import { notesOfKeptTls } from '../checks/check-certificate.js';
 import { requireUsablePages } from '../checks/check-pages.js';
 import { judgeDeclaration, keepDeployed, refusalOf } from '../checks/unsafe-declarations.js';
-import { warningsOfDatabases } from '../databases/database-warnings.js';
+import { warningsOfRollout } from '../databases/database-warnings.js';
 import { withRecordedNames } from '../databases/instance-names.js';
 import { requireStayingPrimaries } from '../databases/leaving-instances.js';
 import { type Deployment, deploymentIn, directoryRunning, namedDirectory, nearestDirectory } from '../deployment/deployment.js';
@@ -233,8 +233,8 @@ export async function restartComponent(directory: string, name: string, options:
   if (!shares.some(({ components }) => components.some((each) => each.name === name && each.instances > 0)))
     throw new OperationError(`${name} has no instances`, `add one with  reknit scale ${name} 1`);
   await refuseUndoneJob(dataDir, name, options.fleet ? running : undefined);
-  const warnings = [...warningsOfDatabases(running, [name]), ...warningsOfFailedJobs(running, [name])];
-  const begun = await ask({ kind: 'restart', component: name, by: options.by });
+  const warnings = [...warningsOfRollout(running, [name], options.confirm), ...warningsOfFailedJobs(running, [name])];
+  const begun = await ask({ kind: 'restart', component: name, by: options.by, confirm: options.confirm });
   options.onPlanned?.({ dataDir, revision: begun.revision, changes: begun.changes }, warnings);
   const result = await follow(hosts, begun, options);
   // A host that is down matters only if an instance has stayed on it.

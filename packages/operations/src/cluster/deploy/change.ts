@@ -8,7 +8,7 @@ import { OperationError } from '../../common/operation-error.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { fileWarnings } from '../checks/file-warnings.js';
 import { unenforcedLimits } from '../checks/unenforced-limits.js';
-import { type Running, restartedInPlace, warningsOfDatabases } from '../databases/database-warnings.js';
+import { type Running, warningsOfRollout } from '../databases/database-warnings.js';
 import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
 import { warningsOfDownDependencies } from './down-dependencies.js';
 import { warningsOfFailedJobs } from './failed-jobs.js';
@@ -23,7 +23,7 @@ export interface ChangeOptions extends RolloutCallbacks {
   readonly by: string;
   readonly data?: string;
   readonly dryRun?: boolean;
-  /** The names of the databases that a file may remove, or of all components. */
+  /** The names of the databases that a file may remove, or of all components. Such a database may also give up what does not replicate. */
   readonly confirm?: readonly string[];
   /** Changes all hosts in one revision, or throws `NoCommonRollout`. */
   readonly fleet?: boolean;
@@ -61,16 +61,16 @@ interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>,
 export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOptions): Promise<ChangeResult> {
   const { dataDir, ask } = hosts;
   const { warnings = [], declared, prepare, ...request } = wanted;
-  const { by, dryRun = false } = options;
-  const preview = await ask({ ...request, kind: 'apply', by, dryRun: true });
+  const { by, confirm, dryRun = false } = options;
+  const preview = await ask({ ...request, kind: 'apply', by, confirm, dryRun: true });
   if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0))
     refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
   const ofRemovals = declared === undefined ? [] : await checkRemovals(hosts, { preview, declared }, options);
   const releases = plannedReleases(hosts, preview);
   const ofJobs = wanted.readsLinks ? warningsOfEarlierJobs(dataDir, preview) : [];
-  const risks = [...warningsOf(dataDir, preview), ...warnings, ...ofRemovals, ...ofJobs, ...warningsOfWithdrawn(releases)];
+  const risks = [...warningsOf(preview, confirm), ...warnings, ...ofRemovals, ...ofJobs, ...warningsOfWithdrawn(releases)];
   const prepared = { ...(await prepare?.()), ...(releases.length > 0 && { releases }) };
-  const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, dryRun });
+  const begun = dryRun ? preview : await ask({ ...request, kind: 'apply', by, confirm, dryRun });
   const { revision, changes, rollout, subjects, shares } = begun;
   if (rollout === undefined && !dryRun) for (const { components } of shares) refuseHalted(components, subjects);
   if (rollout === undefined && !dryRun && wanted.readsLinks) await refuseFailedRelease(dataDir);
@@ -103,7 +103,7 @@ async function checkRemovals(
 }
 
 /** @throws OperationError if a database would lose writes */
-function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answer): readonly string[] {
+function warningsOf({ shares, subjects, changes, hosts }: Answer, confirm: ChangeOptions['confirm']): readonly string[] {
   const components = componentsIn(shares);
   const restarted = changes.filter(({ kind }) => kind === 'restarted').flatMap(({ component }) => component ?? []);
   const started = changes.flatMap(({ kind, instances, subjects: changed }) =>
@@ -121,7 +121,7 @@ function warningsOf(dataDir: string, { shares, subjects, changes, hosts }: Answe
       hosts.flatMap((host) => host.changes),
     ),
     ...warningsOfRestarts(components, changes, subjects),
-    ...warningsOfDatabases({ components, subjects }, restarted, 'refuse', restartedInPlace(dataDir, components)),
+    ...warningsOfRollout({ components, subjects }, restarted, confirm),
   ];
 }
 

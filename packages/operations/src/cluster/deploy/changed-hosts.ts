@@ -64,7 +64,7 @@ async function askOwnAgent({ dataDir, config }: Deployment, request: FleetReques
       ? { revision: config.revision ?? 1, changes: [] }
       : await requestChange(dataDir, (agent) => {
           if (request.kind === 'cancel') return agent.cancelRollout(request.by);
-          if (request.kind === 'restart') return agent.restartComponent(request.component, request.by);
+          if (request.kind === 'restart') return agent.restartComponent(request.component, request.by, request.confirm);
           const { shares: _, ...fields } = request;
           return agent.apply({ ...fields, declaration });
         });

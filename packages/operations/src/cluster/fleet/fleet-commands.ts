@@ -17,6 +17,7 @@ import {
   type RemoteCommand,
   type Rollout,
 } from '@reknit/host/agent';
+import { isStoppedPrimary } from '@reknit/recovery';
 import { pauseOf } from '@reknit/recovery/rollout';
 import { hasCode, invalidError, OperationError, systemReason } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';
@@ -117,17 +118,20 @@ export async function withItsHosts(error: UnknownComponent): Promise<OperationEr
   );
 }
 
-/** The hosts of primaries come last, so that a database changes its primary only once, unless that restarts in place. */
+/**
+ * The hosts of primaries come last, so that a database changes its primary only once. One that lowers a limit comes first, and so does
+ * one that is stopped, or a replica would be promoted in its place.
+ */
 async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all: readonly string[]): Promise<readonly string[]> {
   const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
   const { hosts = [] } = answer?.evidence ?? {};
   const found = target === undefined ? all : hostsIn(hosts, target);
   const turnOf = (host: string): number => {
-    const primaries = hosts.find(({ name }) => name === host)?.report?.replicas?.filter(({ term }) => term !== undefined) ?? [];
-    const goesFirst = primaries.some(
-      ({ component, observation }) => component === target && observation?.restartsInPlace === true,
+    const instances = hosts.find(({ name }) => name === host)?.report?.replicas ?? [];
+    const goesFirst = instances.some(
+      (each) => each.component === target && (each.observation?.restartsInPlace === true || isStoppedPrimary(each)),
     );
-    return goesFirst ? -1 : Math.sign(primaries.length);
+    return goesFirst ? -1 : Number(instances.some(({ term }) => term !== undefined));
   };
   return all.filter((host) => found.includes(host)).toSorted((left, right) => turnOf(left) - turnOf(right));
 }

@@ -61,7 +61,7 @@ async function prepare({ route, by }: FleetStop, name: string): Promise<Part | s
   const refuse = (error: unknown) => Promise.reject(new OperationError(`host ${name} refuses`, messageOf(error)));
   if (typeof host === 'string') return host;
   if (host instanceof OlderHost) return await host.prepareStop().catch(refuse);
-  await databaseWarnings(host, 'the host').catch(refuse);
+  await databaseWarnings(host, 'the host', { kind: 'stop-fleet' }).catch(refuse);
   return {
     components: dependenciesIn(host),
     stopComponents: (names) => stopComponents(host, names, `reknit down (${by})`),

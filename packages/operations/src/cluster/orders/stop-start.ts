@@ -1,6 +1,6 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
 import { type AgentStatus, isChanging, newGoal } from '@reknit/host/agent';
-import { describeRootCause, standingOf } from '@reknit/recovery';
+import { describeRootCause, isStoppedPrimary, standingOf } from '@reknit/recovery';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { askAgent, instancesNamed } from '../agent/agent-request.js';
 import { followGoal } from '../agent/follow-goal.js';
@@ -55,7 +55,11 @@ export function stopInstances(
         ? { name, outcome: 'unchanged', detail: 'it was stopped already' }
         : { name, outcome: 'stopped' };
     };
-    const outcomes = await Promise.all(subjects.filter(({ subject }) => names.includes(subject)).map(stop));
+    const named = subjects.filter(({ subject }) => names.includes(subject));
+    // A replica that still ran would be promoted in the place of such a primary.
+    const early = new Map(named.flatMap((each) => (each.keepsUnreplicated === true ? [] : [[each, stop(each)] as const])));
+    await Promise.all(early.values());
+    const outcomes = await Promise.all(named.map((each) => early.get(each) ?? stop(each)));
     const { unsharedRestraints } = await agent.status();
     return unsharedRestraints === undefined ? outcomes : outcomes.map((each) => withWarning(each, unsharedRestraints));
   });
@@ -74,10 +78,23 @@ function refuseUnstoppable(site: Site | undefined, target: string, names: readon
 /** Starts and verifies those instances that are down. One that fails does not hold the others back. */
 export async function startInstances(target: string, options: OrderOptions): Promise<readonly InstanceOutcome[]> {
   const site = siteOf(options.endpoints);
-  const names = instancesNamed(site, target);
+  const names = await withLastPrimaryFirst(instancesNamed(site, target), site, options);
   const outcomes: InstanceOutcome[] = [];
   for (const name of names) outcomes.push((await onceStarted(name, site, options)) ?? (await start(name, options)));
   return outcomes;
+}
+
+async function withLastPrimaryFirst(
+  names: readonly string[],
+  site: Site | undefined,
+  { endpoints }: OrderOptions,
+): Promise<readonly string[]> {
+  const peers = declaredAt(site)?.components?.flatMap(({ replication }) => replication?.peers ?? []) ?? [];
+  if (peers.filter(({ subject }) => names.includes(subject)).length < 2) return names;
+  const { evidence } = await askAgent(endpoints, names[0], (agent) => agent.status({ withEvidence: true }));
+  const stopped = (evidence?.hosts ?? []).flatMap(({ report }) => report?.replicas ?? []).filter(isStoppedPrimary);
+  const turnOf = (name: string): number => (stopped.some(({ subject }) => subject === name) ? 0 : 1);
+  return names.toSorted((left, right) => turnOf(left) - turnOf(right));
 }
 
 /** Waits for a start that is under way, because only its end shows whether the instance runs. @returns undefined if it needs one */

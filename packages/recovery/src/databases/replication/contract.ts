@@ -38,6 +38,8 @@ export interface SwitchoverRequest {
   readonly epoch: number;
   readonly to?: string | undefined;
   readonly by: string;
+  /** Without it the primary refuses to give up what does not replicate (unreplicated.ts). */
+  readonly acceptsLoss?: boolean | undefined;
 }
 
 /** What an operator wants done with a kept copy. It is void once this epoch is over. */
@@ -228,7 +230,7 @@ export type Command =
       /** `promotion` finds out whether a call that failed has had its effect. */
       readonly proves: 'service' | 'promotion';
     }
-  | { readonly kind: 'inspect'; readonly target: string }
+  | { readonly kind: 'inspect'; readonly target: string; readonly isFresh?: true }
   | { readonly kind: 'check-disk' }
   | { readonly kind: 'confirm-kill'; readonly process: string };
 
@@ -267,6 +269,8 @@ export type Input =
   | { readonly kind: 'wake' }
   | { readonly kind: 'answer'; readonly lane: Lane; readonly outcome: Outcome }
   | { readonly kind: 'progress'; readonly text: string }
+  /** A planned stop depends on the next inspection. */
+  | { readonly kind: 'inspect' }
   /** Without a request, the last one is withdrawn. */
   | { readonly kind: 'restore'; readonly request: Restoring | undefined }
   | { readonly kind: 'choice'; readonly request: CopyChoice | undefined }
@@ -312,4 +316,6 @@ export interface SwitchoverOrder {
   readonly isLeaving?: boolean;
   /** The caller only needs the role to move, so a successor may refuse writes as the last primary did. */
   readonly acceptsSharedRefusal?: boolean;
+  /** What does not replicate is given up: an operator has confirmed that, or the change may not be refused. */
+  readonly acceptsLoss?: boolean | undefined;
 }

@@ -112,6 +112,15 @@ export class RoleExecutor {
     this.#send({ kind: 'switchover', request });
   }
 
+  requestInspection(): void {
+    this.#send({ kind: 'inspect' });
+  }
+
+  /** Whether the inspection that was last requested has succeeded. */
+  get isFreshlyInspected(): boolean {
+    return this.#machine.isFreshlyInspected;
+  }
+
   requestChoice(request: CopyChoice | undefined): void {
     this.#send({ kind: 'choice', request });
   }
@@ -268,7 +277,7 @@ export class RoleExecutor {
       case 'verify-write':
         return await driver().verifyWrite(command.through, this.#newCall('client'));
       case 'inspect':
-        return await driver().inspect?.(this.#newCall('inspection'));
+        return await driver().inspect?.(this.#newCall('inspection'), command.isFresh);
       case 'check-disk':
         return await this.#ports.checkDisk();
       case 'confirm-kill':

@@ -2,11 +2,17 @@
 import type { Millis } from '@reknit/base';
 import type { Inspection } from '../../model/replication-driver.js';
 import type { Outcome } from './contract.js';
+import type { RoleState } from './state.js';
 import type { Step } from './step.js';
 
 const INSPECT_EVERY_MS: Millis = 3000;
 /** A busy server may miss an inspection. One that misses all for this long may hide a problem. */
 const FAILING_AFTER_MS: Millis = 60_000;
+/** A planned change waits this long for a fresh inspection, which is repeated if it fails. Writes go on meanwhile. */
+export const FRESH_INSPECTION_MS: Millis = 10_000;
+const REPEAT_AFTER_MS: Millis = 500;
+
+export const isFreshlyInspected = (self: RoleState): boolean => self.freshlyInspectedAt >= self.inspectionAskedAt;
 
 /** Findings belong to one process in one role. */
 function targetOf({ self: { observed }, view }: Step): string | undefined {
@@ -20,16 +26,19 @@ export function inspect(step: Step): void {
   const isChangingRole = record?.phase === 'promoting' || self.term?.handOver !== undefined || step.view.isStopping;
   if (target === undefined || isChangingRole || step.isDiskStalled) return;
   const sinceMs = step.sinceBegun('inspection');
-  const isAwaited = self.term?.requestedAt !== undefined && sinceMs > now - self.term.requestedAt;
-  if (sinceMs >= INSPECT_EVERY_MS || isAwaited || self.inspected?.target !== target)
+  const awaitedMs = now - self.inspectionAskedAt;
+  if (!isFreshlyInspected(self) && awaitedMs < FRESH_INSPECTION_MS) {
+    if (sinceMs > Math.min(awaitedMs, REPEAT_AFTER_MS)) step.send('inspection', { kind: 'inspect', target, isFresh: true });
+  } else if (sinceMs >= INSPECT_EVERY_MS || self.inspected?.target !== target)
     step.send('inspection', { kind: 'inspect', target });
 }
 
 export function inspected(
   { self }: Step,
-  { target, sentAt }: { readonly target: string; readonly sentAt: Millis },
+  { target, sentAt, isFresh }: { readonly target: string; readonly sentAt: Millis; readonly isFresh?: true },
   outcome: Outcome<Inspection | undefined>,
 ): void {
+  if (isFresh && 'result' in outcome) self.freshlyInspectedAt = sentAt;
   const before = self.inspected?.target === target ? self.inspected : undefined;
   self.inspected =
     'result' in outcome

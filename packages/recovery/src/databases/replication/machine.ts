@@ -28,7 +28,7 @@ import type {
 import { elect, expire, hearPrimary, promise, release } from './election.js';
 import { adoptOwnData, foundOrRecover, isGivenBack } from './founding.js';
 import { checkDisk } from './hung-disk.js';
-import { inspect, inspected } from './inspection.js';
+import { inspect, inspected, isFreshlyInspected } from './inspection.js';
 import { obeyDiscard, voidEarlyDiscard } from './kept-copy.js';
 import { isLastCopy } from './last-copy.js';
 import { noteOwnCopy, noteRestart, restartDisplaced, scan, scanned, withScan } from './own-copy.js';
@@ -110,6 +110,10 @@ export class RoleMachine {
 
   isLastCopy(view: RoleView): boolean {
     return isLastCopy(new Step(this.#self, view));
+  }
+
+  get isFreshlyInspected(): boolean {
+    return isFreshlyInspected(this.#self);
   }
 
   get record(): RoleRecord | undefined {
@@ -267,6 +271,7 @@ function note(step: Step, input: Input): void {
   if (input.kind === 'progress') self.progress = input.text;
   noteInstallation(step);
   if (input.kind === 'switchover') self.request = input.request;
+  if (input.kind === 'inspect') self.inspectionAskedAt = step.now;
   if (input.kind === 'choice') self.choice = input.request;
   if (input.kind === 'restore') self.restore = input.request;
   if (input.kind !== 'answer') return;

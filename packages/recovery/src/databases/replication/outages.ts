@@ -5,6 +5,7 @@ import type { OutagesReport } from './contract.js';
 import { inspectionOf } from './inspection.js';
 import { type Election, type Outage, type RoleRecord, recentFailovers } from './record.js';
 import type { Step } from './step.js';
+import { lostByChange } from './unreplicated.js';
 
 /** One host's word never moves a primary. */
 const WITNESSES_MIN = 2;
@@ -65,8 +66,7 @@ export function departureOf(step: Step, record: RoleRecord): Departure | undefin
 /** What has not been inspected may differ. */
 function hasAll(step: Step, name: string): boolean {
   const [own, other] = [inspectionOf(step), step.freshReport(name)?.inspection];
-  if (own === undefined || other === undefined || own.unreplicated.length > 0) return false;
-  return Object.keys({ ...own.settings, ...other.settings }).every((key) => own.settings[key] === other.settings[key]);
+  return own !== undefined && other !== undefined && lostByChange(own, [other]).length === 0;
 }
 
 export function outagesReport({ record, view }: Step): OutagesReport | undefined {

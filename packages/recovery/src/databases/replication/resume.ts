@@ -2,6 +2,7 @@
 // stands for election while it is stopped, and its start waits for its lease and its watchdog.
 import type { Observation } from '../../model/replication-driver.js';
 import { isLastPrimary } from './ballot.js';
+import type { RoleReport } from './contract.js';
 import { hadNoOther } from './record.js';
 import type { Term } from './state.js';
 import type { Step } from './step.js';
@@ -28,3 +29,7 @@ export function awaitResumedProcess(step: Step, term: Term): void {
   if (term.process === undefined && !step.view.isLaunching)
     endTerm(step, term, 'kill', { cause: 'fault', text: `${step.label(step.name)} could not be started` });
 }
+
+/** It was shut down in order as the primary. It keeps what does not replicate if it is started before its replicas. */
+export const isStoppedPrimary = ({ observation }: RoleReport): boolean =>
+  observation?.role === 'stopped' && observation.position !== undefined;

@@ -57,14 +57,17 @@ export interface Term {
   readonly progress: Map<string, { readonly offset: number; readonly at: Millis }>;
   last: (Reference & { readonly at: Millis }) | undefined;
   faultSince: Millis | undefined;
-  /** When it first saw the request for a switchover that it has not answered yet. */
-  requestedAt: Millis | undefined;
+  /** The request for a switchover that it has not answered yet, and when it first saw that. */
+  requested: { readonly id: string; readonly at: Millis } | undefined;
+  /** The last inspection of each replica that may be promoted. It is kept, because they may stop before the primary. */
+  readonly inspections: Map<string, Inspection>;
   /** The failures after which it has last tried to hand over by itself. */
   departure: string | undefined;
   handOver:
     | {
         readonly resignation: Resignation;
         readonly id: string | undefined;
+        readonly acceptsLoss: boolean;
         drained?: { readonly position: Position; readonly at: Millis };
       }
     | undefined;
@@ -116,6 +119,9 @@ export interface RoleState {
   inspected:
     | { readonly target: string; readonly at: Millis; readonly inspection: Inspection | undefined; readonly failure?: string }
     | undefined;
+  /** When a planned change last asked for a fresh inspection, and when the last one that succeeded was begun. */
+  inspectionAskedAt: Millis;
+  freshlyInspectedAt: Millis;
   /** When the last check of the disk that succeeded was begun. */
   diskWorkedAt: Millis;
   /** It has had a fault since its files were last repaired. */
@@ -201,6 +207,8 @@ export const initialState = (now: Millis, process: string | undefined, memory: R
   observeFailure: undefined,
   failure: undefined,
   inspected: undefined,
+  inspectionAskedAt: NEVER,
+  freshlyInspectedAt: NEVER,
   diskWorkedAt: NEVER,
   hadFault: false,
   progress: undefined,

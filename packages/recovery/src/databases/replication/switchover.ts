@@ -1,19 +1,22 @@
 // Hands the role over without loss: the primary ends its writes, the successor gets its final position, and then it is released.
 // An operator asks for that, or the primary does so itself when it cannot take writes or keeps failing (outages.ts).
+//
+// Every planned change of primary comes through here. It is refused if it would lose what does not replicate, unless it accepts that.
 
 import type { Millis } from '@reknit/base';
 import { type Message, say } from '@reknit/base/codes';
 import { formatBytes } from '../../model/format.js';
 import type { Observation } from '../../model/replication-driver.js';
 import type { Outcome, Results, SwitchoverRequest } from './contract.js';
-import { inspectionOf } from './inspection.js';
+import { FRESH_INSPECTION_MS, inspectionOf, isFreshlyInspected } from './inspection.js';
 import { departureOf } from './outages.js';
 import { DISPLACED } from './own-copy.js';
 import { lagBehind, recentFailovers } from './record.js';
-import { NEVER, type Resignation, type Term } from './state.js';
+import type { Resignation, Term } from './state.js';
 import { mayBePrimary, type Step } from './step.js';
 import { describeUnfit, successors } from './synchronous.js';
 import { dropTerm, endTerm } from './term.js';
+import { confirmedSwitchover, lostByChange, refusalOfLoss } from './unreplicated.js';
 
 /** Writes wait for this long for a successor to catch up. */
 const CATCH_UP_MS: Millis = 4000;
@@ -22,7 +25,7 @@ const SUCCESSOR_LAG_BYTES_MAX = 64_000_000;
 const FAULT_LASTS_MS: Millis = 2000;
 /** Each attempt to hand over interrupts the clients. */
 const HAND_OVER_AGAIN_MS: Millis = 30_000;
-/** A request waits for this long for a new list of what does not replicate. Writes go on meanwhile. */
+/** A request that accepts the loss waits only this long for a new list of it. */
 const INSPECTION_MS: Millis = 1000;
 /** The synchronous replica is preferred unless it has more than this left to replay. */
 const PREFERRED_LAG_BYTES_MAX = 16_000_000;
@@ -46,15 +49,22 @@ function consider(step: Step, term: Term, current: Observation): void {
   const { self, view, now } = step;
   const requests = [self.request, ...step.others.map(({ name }) => step.freshReport(name)?.request)];
   const request = requests.find((each) => each?.epoch === term.record.epoch && !self.answered.has(each.id));
-  term.requestedAt = request && (term.requestedAt ?? now);
-  if (request !== undefined) return awaitsInspection(step, term) ? undefined : answer(step, term, current, request);
+  for (const { name } of step.promotable) {
+    const inspection = step.freshReport(name)?.inspection;
+    if (inspection !== undefined) term.inspections.set(name, inspection);
+  }
+  if (request?.id !== term.requested?.id) {
+    term.requested = request && { id: request.id, at: now };
+    if (request !== undefined) self.inspectionAskedAt = now;
+  }
+  if (request !== undefined) return answer(step, term, current, request);
   if (whyNoAutomaticFailover(step, term) !== undefined) return;
   if (term.faultSince === undefined) return depart(step, term, current);
   if (now - term.faultSince < FAULT_LASTS_MS) return;
   const successor = successorOf(step, term, current, undefined);
   const text = `${step.label(view.self.name)} cannot take writes: ${current.fault ?? DISPLACED}`;
   if ('to' in successor && step.freshReport(successor.to)?.restraint === undefined)
-    begin(step, term, { cause: 'fault', text, to: successor.to }, undefined);
+    begin(step, term, { cause: 'fault', text, to: successor.to }, { acceptsLoss: true });
 }
 
 /** An attempt interrupts the clients, so only a further failure earns another one. */
@@ -63,26 +73,59 @@ function depart(step: Step, term: Term, current: Observation): void {
   const to = key === term.departure ? undefined : steady.find((name) => 'to' in successorOf(step, term, current, name));
   if (to === undefined) return;
   term.departure = key;
-  begin(step, term, { cause: 'switchover', text, to, by: 'Reknit', isPlanned: true }, undefined);
+  begin(step, term, { cause: 'switchover', text, to, by: 'Reknit', isPlanned: true }, {});
 }
 
-const awaitsInspection = ({ self, now }: Step, { requestedAt = now }: Term): boolean =>
-  (self.inspected?.at ?? NEVER) < requestedAt && now - requestedAt < INSPECTION_MS;
-
-function answer(step: Step, term: Term, current: Observation, { id, to, by }: SwitchoverRequest): void {
-  const { restraint } = step.view;
-  const successor = restraint?.kind === 'off' ? { why: restraint.text } : successorOf(step, term, current, to);
-  step.self.answered.add(id);
-  if ('why' in successor) step.self.refusal = { id, text: successor.why };
-  else
-    begin(step, term, { cause: 'switchover', text: `${by} asked for a switchover`, to: successor.to, by, isPlanned: true }, id);
+function answer(step: Step, term: Term, current: Observation, request: SwitchoverRequest): void {
+  const { id, to, by, acceptsLoss = false } = request;
+  const { self, view, now } = step;
+  const mayWait = now - (term.requested?.at ?? now) < (acceptsLoss ? INSPECTION_MS : FRESH_INSPECTION_MS);
+  const successor = view.restraint?.kind === 'off' ? { why: view.restraint.text } : successorOf(step, term, current, to);
+  const refuse = (text: string): void => {
+    self.answered.add(id);
+    self.refusal = { id, text };
+  };
+  if ('why' in successor) {
+    const isEarly = !isFreshlyInspected(self) && now - (term.requested?.at ?? now) < INSPECTION_MS;
+    return isEarly ? undefined : refuse(successor.why);
+  }
+  const doubt = whyUninspected(step, successor.to);
+  if (doubt !== undefined && mayWait) return;
+  const lost = lostTo(step, successor.to);
+  if (!acceptsLoss && lost.length > 0) return refuse(refusalOfLoss(view.component, lost, to));
+  if (!acceptsLoss && doubt !== undefined)
+    return refuse(
+      `it is unknown what would be lost, because ${doubt}; to go on, run  ${confirmedSwitchover(view.component, to)}`,
+    );
+  self.answered.add(id);
+  begin(
+    step,
+    term,
+    { cause: 'switchover', text: `${by} asked for a switchover`, to: successor.to, by, isPlanned: true },
+    request,
+  );
 }
 
-function begin(step: Step, term: Term, resignation: Resignation, id: string | undefined): void {
-  term.handOver = { resignation, id };
+const lostTo = (step: Step, name: string): readonly string[] =>
+  lostByChange(inspectionOf(step), [step.freshReport(name)?.inspection]);
+
+function whyUninspected(step: Step, successor: string): string | undefined {
+  const { self } = step;
+  if (!isFreshlyInspected(self)) return `the primary cannot be inspected (${self.inspected?.failure ?? 'it does not answer'})`;
+  const isUnseen = inspectionOf(step) !== undefined && step.freshReport(successor)?.inspection === undefined;
+  return isUnseen ? `${step.label(successor)} has not been inspected` : undefined;
+}
+
+function begin(
+  step: Step,
+  term: Term,
+  resignation: Resignation,
+  { id, acceptsLoss = false }: Partial<Pick<SwitchoverRequest, 'id' | 'acceptsLoss'>>,
+): void {
+  term.handOver = { resignation, id, acceptsLoss };
   step.self.failure = undefined;
   step.tell(`hands over to ${step.label(resignation.to ?? '')}: ${resignation.text}`);
-  for (const text of inspectionOf(step)?.unreplicated ?? []) step.tell(`the next primary will not have ${text}`);
+  for (const text of lostTo(step, resignation.to ?? '')) step.tell(`the next primary will not have ${text}`);
 }
 
 /** Returns why no other instance would be promoted without an operator. */

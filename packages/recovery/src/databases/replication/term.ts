@@ -13,6 +13,7 @@ import { positionAgeMsMax } from './lease.js';
 import type { RoleRecord } from './record.js';
 import { NEVER, type Resignation, type Term } from './state.js';
 import type { Step } from './step.js';
+import { isKeptInPlace } from './unreplicated.js';
 
 const RENEW_EVERY = 0.1;
 const RENEWAL_TIMEOUT = 0.15;
@@ -64,7 +65,8 @@ export function beginTerm(step: Step, beginning: Beginning): Term {
     progress: new Map(),
     last: undefined,
     faultSince: undefined,
-    requestedAt: undefined,
+    requested: undefined,
+    inspections: new Map(),
     departure: undefined,
     handOver: undefined,
     ending: undefined,
@@ -171,10 +173,20 @@ function dropStoppedTerm(step: Step, term: Term, { resignation, since }: NonNull
   // Another directory may have taken the place of the one that it wrote to.
   const own = [term.left, current].find((each) => each?.role === 'stopped' && each.incarnation === term.record.incarnation);
   const position = (own?.extent?.position.offset ?? 0) >= (term.last?.position.offset ?? 0) ? own?.position : undefined;
-  const mustStayPrimary = current?.restartsInPlace === true || current?.canResume === true;
-  const returns = resignation.cause === 'stop' && mustStayPrimary && !step.view.isParked;
-  const awaited = returns && ({ cause: 'restart', awaitsPrimary: true } as const);
+  // An operator who stops only the primary wants a replica to take over.
+  const isReplaced = step.view.isParked && step.promotable.some(({ name }) => step.freshObservation(name)?.role === 'replica');
+  const returns = !isReplaced && mustStayPrimary(step, term, resignation);
+  const awaited = returns && ({ cause: 'restart', awaitsPrimary: true, to: undefined } as const);
   dropTerm(step, term, position === undefined ? resignation : { ...resignation, ...awaited, last: { position }, isFinal: true });
+}
+
+/** Whether a primary that has stopped in order has something that only its own return keeps or brings about. */
+function mustStayPrimary({ self: { inspected }, current }: Step, term: Term, { cause }: Resignation): boolean {
+  const { canResume = false, restartsInPlace = false } = current ?? {};
+  // Clients could create such data until the stop, after the inspection that allowed the switchover.
+  if (cause === 'switchover') return term.handOver?.acceptsLoss === false && canResume && !restartsInPlace;
+  const last = inspected?.target === `${term.process} primary` ? inspected.inspection : undefined;
+  return cause === 'stop' && (canResume || restartsInPlace || isKeptInPlace(last, [...term.inspections.values()]));
 }
 
 function noteCrash(step: Step, term: Term): void {

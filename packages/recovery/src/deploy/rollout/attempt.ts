@@ -6,6 +6,7 @@ import type { Incident } from '../../model/incident.js';
 import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
+import { acceptsLoss, needsSwitchover, whyNotStopped } from './database-stop.js';
 import { describeWait, HELD_FOR_MS, reconcile, type StepView, timeLeft } from './reconcile.js';
 import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
@@ -41,16 +42,6 @@ export interface AttemptContext extends TrafficContext {
 }
 
 const wait = (forMs: Millis): Next => ({ command: { kind: 'wait', for: 'instance', forMs } });
-
-/** A server that has files saves its data when it is stopped in order. */
-function whyNotStopped(view: RolloutView, step: Step, isLastCopy: SubjectStatus['isLastCopy']): string | undefined {
-  const { subject, handsOver } = step;
-  if (isRemoval(step) && handsOver !== true) return undefined;
-  if (isLastCopy && view.instances().policy(subject).state === 'volatile')
-    return `its memory holds the last copy of the data; wait for a primary, or give the data up with  reknit restart ${subject}`;
-  const obstacle = isRemoval(step) ? undefined : view.instances().whyNotStartable(subject);
-  return obstacle === undefined ? undefined : `it cannot be started: ${obstacle}`;
-}
 
 export class Attempt {
   /** What the step waits for, in words. */
@@ -161,10 +152,7 @@ export class Attempt {
         if (answer.result !== undefined) this.#fail(view, `its check fails: ${answer.result.failure}`, []);
         return this.look(view);
       case 'switchover':
-        this.#since = view.now;
-        if (answer.result !== undefined)
-          this.#fail(view, `it is the primary, and could not hand over: ${answer.result.failure}`, []);
-        return this.look(view);
+        return this.#switchedOver(view, answer.result?.failure);
       case 'stop':
         if (answer.result !== undefined) return this.#objected(view, answer.result.awaited);
         return this.#isCutOff ? this.#finish(view, 'skipped', 'its run was interrupted') : this.#restart(view, 'go-on');
@@ -202,8 +190,7 @@ export class Attempt {
 
   /** Returns what has to happen before the instance may be stopped, or undefined once nothing is left. */
   #prepareStop(view: RolloutView, own: SubjectStatus): Next | undefined {
-    const { subject, isPrimary, restartsInPlace, isLastCopy } = own;
-    const isRestart = !isRemoval(this.#step);
+    const { subject, isLastCopy } = own;
     const obstacle = whyNotStopped(view, this.#step, isLastCopy);
     if (obstacle !== undefined) {
       this.#fail(view, obstacle, []);
@@ -215,11 +202,19 @@ export class Attempt {
       this.isPausing = true;
       return wait(LOOK_EVERY_MS.instance);
     }
-    if (isPrimary === true && (isRestart ? !this.#staysPrimary(view, restartsInPlace) : this.#step.handsOver === true)) {
-      this.waitingFor = 'a switchover';
-      return { command: { kind: 'switchover', component: view.instances().policy(subject).group, by: this.#context.rollout.by } };
-    }
-    return this.#withdraw(view, own);
+    if (!needsSwitchover(this.#step, own, this.#driftIn(view))) return this.#withdraw(view, own);
+    this.waitingFor = 'a switchover';
+    const order = { component: view.instances().policy(subject).group, by: this.#context.rollout.by };
+    return { command: { kind: 'switchover', ...order, ...(acceptsLoss(this.#step) && { acceptsLoss: true }) } };
+  }
+
+  /** The inspection for a switchover may have found something new that does not replicate, and that a restart in place keeps. */
+  #switchedOver(view: RolloutView, failure: string | undefined): Next {
+    const own = this.#statusIn(view);
+    const staysPrimary = own?.keepsUnreplicated === true && !needsSwitchover(this.#step, own, this.#driftIn(view));
+    this.#since = view.now;
+    if (failure !== undefined && !staysPrimary) this.#fail(view, `it is the primary, and could not hand over: ${failure}`, []);
+    return this.look(view);
   }
 
   #withdraw(view: RolloutView, { subject, process }: SubjectStatus): Next | undefined {
@@ -249,12 +244,6 @@ export class Attempt {
     const undrain = this.#traffic.isDrained ? this.#traffic.undrain() : undefined;
     this.#guard.objected(awaited);
     return undrain === undefined ? this.look(view) : { command: undrain };
-  }
-
-  /** What the running process says counts only if its declaration stays. */
-  #staysPrimary(view: RolloutView, restartsInPlace: SubjectStatus['restartsInPlace']): boolean {
-    const update = this.#driftIn(view)?.update;
-    return update === undefined ? restartsInPlace === true : update === 'restart-primary-first';
   }
 
   /** `reknit up` has no way back, so the dependants of its job must not start before that has finished again. */

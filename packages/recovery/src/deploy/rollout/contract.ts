@@ -16,6 +16,12 @@ export interface ApplyRequest<Declared extends Declaration = Declaration> {
   readonly dryRun: boolean;
   /** The revision that the declaration was derived from. It is refused if another one is in force. */
   readonly basedOn?: number;
+  /** The databases that may give up what does not replicate. */
+  readonly confirm?: readonly string[] | undefined;
+}
+
+export interface RestartRequest extends Pick<ApplyRequest, 'by' | 'confirm'> {
+  readonly component: string;
 }
 
 export interface ApplyAnswer {
@@ -62,7 +68,7 @@ export type Input =
       readonly basedOn: number;
     }
   /** Restarts the instances of a component one by one. */
-  | { readonly kind: 'restart'; readonly component: string; readonly by: string }
+  | ({ readonly kind: 'restart' } & RestartRequest)
   /** Ends the rollout that is under way, and restores the previous declaration if there is one. */
   | { readonly kind: 'cancel'; readonly by: string }
   | { readonly kind: 'exit'; readonly subject: string; readonly exit: Exit }
@@ -112,7 +118,7 @@ export type Command =
     } & Guarded)
   /** A running database takes up its declared settings. */
   | { readonly kind: 'reconfigure'; readonly subject: string }
-  | { readonly kind: 'switchover'; readonly component: string; readonly by: string }
+  | { readonly kind: 'switchover'; readonly component: string; readonly by: string; readonly acceptsLoss?: true }
   | { readonly kind: 'check'; readonly subject: string; readonly for: 'drain' | 'stop' }
   | { readonly kind: 'probe'; readonly subject: string }
   /** Asks what the guard would say. */

@@ -120,8 +120,8 @@ export class RolloutExecutor {
   }
 
   /** Begins a rolling restart, and answers like `apply`. */
-  restart(component: string, by: string): Promise<ApplyAnswer> {
-    return this.#request({ kind: 'restart', component, by });
+  restart(component: string, by: string, confirm?: readonly string[]): Promise<ApplyAnswer> {
+    return this.#request({ kind: 'restart', component, by, confirm });
   }
 
   /** Rejects with RequestRefused while a rollout is under way, or if the record cannot be written. */

@@ -16,7 +16,18 @@
 import { type Millis, unreachable } from '@reknit/base';
 import { Attempt, type Next, type StepAttempt } from './attempt.js';
 import { ClosingAttempt, planClosingSteps } from './closing-steps.js';
-import type { Answered, ApplyRequest, Command, Effect, FleetInput, Input, Progress, Response, RolloutView } from './contract.js';
+import type {
+  Answered,
+  ApplyRequest,
+  Command,
+  Effect,
+  FleetInput,
+  Input,
+  Progress,
+  Response,
+  RestartRequest,
+  RolloutView,
+} from './contract.js';
 import { DEADLINE_STEP_MS } from './contract.js';
 import { isSame } from './difference.js';
 import { follow, leftBehind } from './fleet/follow.js';
@@ -107,7 +118,7 @@ export class RolloutMachine {
       case 'apply':
         return this.#apply(view, input.request);
       case 'restart':
-        return this.#restart(view, input.component, input.by);
+        return this.#restart(view, input);
       case 'fall-back':
         return this.#fallBack(view, input);
       case 'cancel':
@@ -189,8 +200,8 @@ export class RolloutMachine {
     return [this.#send({ kind: 'commit', record: { ...next, previous: verifiedOf(record) }, answer: response })];
   }
 
-  #restart(view: RolloutView, component: string, by: string): readonly Effect[] {
-    const answer = admitRestart(view, this.#standing, component, by);
+  #restart(view: RolloutView, request: RestartRequest): readonly Effect[] {
+    const answer = admitRestart(view, this.#standing, request);
     if ('refusal' in answer) return [{ kind: 'respond', response: answer }];
     return [
       this.#send({ kind: 'commit', record: { ...this.#record, revision: answer.revision, rollout: answer.rollout }, answer }),

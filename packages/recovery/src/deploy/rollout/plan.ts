@@ -1,8 +1,9 @@
 // Plans the way to a declaration and the way back, and decides whether a request to apply one is accepted.
 import { isWell, type SubjectStatus } from '../../report/status.js';
 import type { Component, Declaration, InstanceDrift } from './components.js';
-import type { ApplyAnswer, ApplyRequest, Response, RolloutView } from './contract.js';
+import type { ApplyAnswer, ApplyRequest, Response, RestartRequest, RolloutView } from './contract.js';
 import { findDatabaseConflict, whyErased, whyKeptCopyBlocks } from './database-changes.js';
+import { whyPlanLoses, withConfirmedLosses } from './database-stop.js';
 import { difference, isSame } from './difference.js';
 import { findPortConflict, planSteps } from './plan-steps.js';
 import {
@@ -168,14 +169,15 @@ export const stillUnderWay = ({ revision, by }: Rollout): Response => ({
 export function admit(
   view: RolloutView,
   { record, hasEnded, isBusy }: Standing,
-  { declaration, by, code, scope, dryRun, basedOn }: ApplyRequest,
+  { declaration, by, code, scope, dryRun, basedOn, confirm }: ApplyRequest,
 ): Response {
   const { revision, rollout: latest } = record;
   const active = isUnderWay(latest) ? latest : undefined;
   const leftOver = openSteps(active);
   const inherited = inheritedFrom(latest, declaration.components, view.rules);
   const remains = { leftOver, ...inherited, sparesJobs: isRollback({ by, code }) };
-  const { changes, steps, drift } = plan(view, record.declaration, declaration, scope, remains);
+  const { changes, drift, ...unconfirmed } = plan(view, record.declaration, declaration, scope, remains);
+  const steps = withConfirmedLosses(unconfirmed.steps, confirm);
   if (active !== undefined && !dryRun) {
     const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
     const response = unlessReplaced(view, active, { isNew, canReplace: scope !== 'instances' && !isBusy });
@@ -184,7 +186,8 @@ export function admit(
   const ofDatabase =
     findDatabaseConflict(view.rules, record.declaration.components, declaration.components, view.status().subjects) ??
     whyKeptCopyBlocks(changes, view.status().subjects) ??
-    whyErased(declaration.components, changes, view.status().subjects);
+    whyErased(declaration.components, changes, view.status().subjects) ??
+    whyPlanLoses(steps, view.status().subjects, drift);
   if (ofDatabase !== undefined) return { refusal: ofDatabase };
   // Ports conflict only within a host, and each has checked its own.
   const conflict = view.fleet === undefined ? findPortConflict(drift) : undefined;
@@ -231,7 +234,8 @@ function unlessReplaced(
 }
 
 /** Plans a restart of each instance of a component. The declaration stays, so there is nothing to restore. */
-export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, name: string, by: string): Response {
+export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, request: RestartRequest): Response {
+  const { component: name, by, confirm } = request;
   if (hasEnded) return { refusal: BEING_STOPPED };
   if (record.rollout !== undefined && isUnderWay(record.rollout)) return stillUnderWay(record.rollout);
   const component = record.declaration.components.find((each) => each.name === name);
@@ -256,12 +260,13 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     .drift(record.declaration.components)
     .flatMap((each) => (each.component === name ? [...each.outdatedEnvFiles, ...each.outdatedFiles] : []));
   const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [...new Set(edited)] }];
-  const ofKeptCopy = whyKeptCopyBlocks(changes, view.status().subjects);
-  if (ofKeptCopy !== undefined) return { refusal: ofKeptCopy };
+  const confirmed = withConfirmedLosses(restarts, confirm);
+  const ofDatabase = whyKeptCopyBlocks(changes, view.status().subjects) ?? whyPlanLoses(confirmed, view.status().subjects, []);
+  if (ofDatabase !== undefined) return { refusal: ofDatabase };
   // An operator who restarts the only copy in memory gives its data up.
   const isErased = component.policy.state === 'volatile' && component.replication?.peers.length === 1;
   const datasets = servedDatasets(view, isErased ? [] : changes);
-  const steps = withWriteChecks(view, { steps: restarts, declaration: record.declaration }, datasets, 'at once');
+  const steps = withWriteChecks(view, { steps: confirmed, declaration: record.declaration }, datasets, 'at once');
   const revision = record.revision + 1;
   return {
     changes,

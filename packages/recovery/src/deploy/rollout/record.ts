@@ -71,6 +71,8 @@ export interface Step {
   readonly replaces?: string;
   /** It removes an instance of a database that stays, so a primary hands its role over first, and a last copy is left running. */
   readonly handsOver?: true;
+  /** An operator has confirmed that its switchover may lose what does not replicate. */
+  readonly acceptsLoss?: true;
   /** The step ends with a verified write on this dataset. A `probe` that has one does nothing else. */
   readonly dataset?: string;
   /** Such a `probe` only finds out whether a changed instance runs in the end. Its failure leaves the declaration in force. */

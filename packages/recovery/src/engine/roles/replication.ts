@@ -3,13 +3,14 @@ import { type Millis, pollFor, toHex } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import type { InstanceBackup } from '../../databases/backup/instance-backup.js';
 import type { HeardReport, RoleReport, RoleView, SwitchoverOrder } from '../../databases/replication/contract.js';
+import { FRESH_INSPECTION_MS } from '../../databases/replication/inspection.js';
 import { whyUnsaved } from '../../databases/replication/last-copy.js';
 import { mayBePrimary } from '../../databases/replication/step.js';
+import { isKeptInPlace, lostByChange } from '../../databases/replication/unreplicated.js';
 import { writesOf } from '../../databases/replication/writes.js';
 import type { FleetLink } from '../../fleet/fleet-link.js';
 import { FRESH_MS } from '../../model/freshness.js';
 import { isReporting, type SubjectReport } from '../../report/health/evidence.js';
-import { unsharedSettings } from '../../report/health/setting-differences.js';
 import type { SubjectStatus } from '../../report/status.js';
 import type { Executor } from '../executor.js';
 import type { HostContext } from '../host-context.js';
@@ -179,7 +180,15 @@ export class Replication implements RoleControl {
     subject: string,
   ): Pick<
     SubjectStatus,
-    'isPrimary' | 'restartsInPlace' | 'joining' | 'unreplicated' | 'whyUnsaved' | 'isLastCopy' | 'hasKeptCopy' | 'writes'
+    | 'isPrimary'
+    | 'restartsInPlace'
+    | 'joining'
+    | 'unreplicated'
+    | 'keepsUnreplicated'
+    | 'whyUnsaved'
+    | 'isLastCopy'
+    | 'hasKeptCopy'
+    | 'writes'
   > {
     const instance = this.#instances.get(subject);
     if (instance === undefined) return {};
@@ -195,9 +204,26 @@ export class Replication implements RoleControl {
     };
     if (instance.settings.peers.length < 2) return common;
     if (primary === undefined) return { ...common, ...(instance.role.isLastCopy() && { isLastCopy: true }) };
-    const inspections = all.flatMap(({ inspection }) => inspection ?? []);
-    const unreplicated = [...(primary.inspection?.unreplicated ?? []), ...unsharedSettings(inspections)];
-    return { ...common, ...this.#placeOf(instance, primary), ...(unreplicated.length > 0 && { unreplicated }) };
+    const successors = all.filter(({ name }) => mayBePrimary(instance.settings, name)).map(({ inspection }) => inspection);
+    const unreplicated = lostByChange(primary.inspection, successors);
+    return {
+      ...common,
+      ...this.#placeOf(instance, primary),
+      ...(unreplicated.length > 0 && { unreplicated }),
+      ...(own === primary && isKeptInPlace(own.inspection, successors) && { keepsUnreplicated: true }),
+    };
+  }
+
+  /** Brings `unreplicated` up to date for the primaries of this host. One that does not answer in time keeps its last findings. */
+  async inspectPrimaries(): Promise<void> {
+    const { clock } = this.#context.host.runtime;
+    const roles = [...this.#instances.values()].flatMap(({ role, hasSuccessor }) => (hasSuccessor ? role : []));
+    const awaited = (): typeof roles => roles.filter((role) => role.servingEpoch() !== undefined);
+    for (const role of awaited()) role.requestInspection();
+    await pollFor(() => awaited().every((role) => role.isFreshlyInspected), {
+      pause: () => sleep(clock, LOOK_EVERY_MS),
+      isOver: (looks) => looks * LOOK_EVERY_MS >= FRESH_INSPECTION_MS / 2,
+    });
   }
 
   #placeOf(instance: RoleInstance, primary: RoleReport): Pick<SubjectStatus, 'isPrimary' | 'restartsInPlace' | 'joining'> {
@@ -273,14 +299,17 @@ export class Replication implements RoleControl {
     return { clock: runtime.clock, instance, reports, id: toHex(runtime.random.bytes(8)) };
   }
 
-  /** Moves each primary of this host to another host, as far as that is possible now. Never rejects. */
+  /**
+   * Moves each primary of this host to another host, as far as that is possible now. A stop of the host is never refused, so it
+   * gives up what does not replicate. Never rejects.
+   */
   async handOver(by: string): Promise<void> {
     const leaving = [...this.#instances.values()].filter(
       ({ role, self, hasSuccessor }) => role.servingEpoch() !== undefined && self.host !== undefined && hasSuccessor,
     );
     await Promise.all(
       leaving.map(async ({ component, self }) => {
-        const outcome = await this.switchover({ component, by, isLeaving: true });
+        const outcome = await this.switchover({ component, by, isLeaving: true, acceptsLoss: true });
         if ('refusal' in outcome)
           this.#context.reporter.tell(self.subject, `${self.subject}: no switchover before the stop: ${outcome.refusal}`);
       }),

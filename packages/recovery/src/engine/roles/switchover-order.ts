@@ -48,7 +48,7 @@ export async function switchOver(
   order: SwitchoverOrder,
   { clock, id, instance, reports }: OrderContext,
 ): Promise<SwitchoverOutcome> {
-  const { component, by } = order;
+  const { component, by, acceptsLoss } = order;
   const { peers } = instance.settings;
   const fresh = (): readonly RoleReport[] => reports().flatMap(({ report, ageMs }) => (ageMs <= FRESH_MS ? [report] : []));
   const target = peers.find(({ name, subject }) => name === order.to || subject === order.to);
@@ -61,7 +61,7 @@ export async function switchOver(
   let endsAt = begunAt + SWITCHOVER_WITHIN_MS;
   let next: RoleReport | undefined;
   let unreplicated = from.inspection?.unreplicated ?? [];
-  instance.role.requestSwitchover({ id, epoch: from.epoch, to: target?.name, by });
+  instance.role.requestSwitchover({ id, epoch: from.epoch, to: target?.name, by, acceptsLoss });
   try {
     for (; clock.now() < endsAt; await sleep(clock, LOOK_EVERY_MS)) {
       if (sharesRefusal(from, next) || (order.isLeaving === true && instance.report().term === undefined))

@@ -2,6 +2,7 @@
 // while the store has it on another host, and a fresh report of that host says that it serves.
 
 import type { RoleReport } from '../../databases/replication/contract.js';
+import { lostByChange, refusalOfLoss } from '../../databases/replication/unreplicated.js';
 import { keepsHost, sayKeptFiles } from '../../model/kept-files.js';
 import { isReporting } from '../../report/health/evidence.js';
 import type { Layout } from '../placement/choose-host.js';
@@ -119,7 +120,12 @@ export const isFront = (name: string | undefined, { hosts }: Pick<FleetView, 'ho
   /-(proxy|sentinel)$/.test(name ?? '') &&
   !hosts.some(({ report }) => report?.declaration?.components.some((each) => each.name === name));
 
-function ofDatabase({ subject, component, term }: RoleReport, from: string, { id }: MoveRequest, fleet: FleetView): Finding {
+function ofDatabase(
+  { subject, component, term, inspection }: RoleReport,
+  from: string,
+  { id, cause }: MoveRequest,
+  fleet: FleetView,
+): Finding {
   const drain = fleet.drains.get(from);
   const failure = drain?.id === id ? drain.switchovers?.[subject] : undefined;
   const to = fleet.hosts.find(({ name }) => primariesOn(name, fleet).some((each) => each.component === component))?.name;
@@ -130,5 +136,8 @@ function ofDatabase({ subject, component, term }: RoleReport, from: string, { id
   if (failure === null) return { state: 'failed', detail: `it is the primary again; see  reknit why ${component}` };
   if (successorOf(component, fleet, from) === undefined)
     return { state: 'failed', detail: `it is the primary, and no undrained host has a replica of ${component}` };
+  // Settings count only against the successor, which the primary chooses when it is asked.
+  const lost = cause === 'drain' ? lostByChange(inspection, []) : [];
+  if (lost.length > 0) return { state: 'failed', detail: refusalOfLoss(component, lost) };
   return { state: 'planned', detail: `it hands the role of the primary of ${component} to a replica` };
 }

@@ -5,6 +5,7 @@ import { joined, type Message, means, type Said, say, textOf, type Wording } fro
 import type { RoleReport } from '../../databases/replication/contract.js';
 import { lagBehind } from '../../databases/replication/record.js';
 import { labelOf } from '../../databases/replication/step.js';
+import { lostByChange } from '../../databases/replication/unreplicated.js';
 import { formatBytes } from '../../model/format.js';
 import { FRESH_MS } from '../../model/freshness.js';
 import type { Inspection } from '../../model/replication-driver.js';
@@ -126,15 +127,17 @@ function findingsOf(all: readonly Known[], kind: 'problems' | 'notes' = 'problem
 /** These may be intended, or are part of each rollout or upgrade, so they change no state. */
 function withNotes(judgement: Judgement, all: readonly Known[], { report }: Known): Judgement {
   const differences = differingSettings(inspectionsOf(all));
-  const unreplicated = report.declared.length > 1 ? (report.inspection?.unreplicated ?? []) : [];
+  const own = report.declared.length > 1 ? report.inspection : undefined;
+  const data = own?.unreplicated ?? [];
   const more = differences.length - DIFFERENCES_SHOWN;
   const notes = findingsOf(all, 'notes');
   const texts = [
     ...notes,
     ...differences.slice(0, DIFFERENCES_SHOWN),
     ...(more > 0 ? [say('database.more-differences', { count: more })] : []),
-    ...(unreplicated.length === 0 ? [] : [say('database.unreplicated', { data: unreplicated.join(', and ') })]),
+    ...(data.length === 0 ? [] : [say('database.unreplicated', { data: data.join(', and ') })]),
   ];
+  const unreplicated = lostByChange(own, inspectionsOf(all));
   return { ...judgement, reason: joined([judgement.reason, ...texts]), differences, unreplicated, notes };
 }
 

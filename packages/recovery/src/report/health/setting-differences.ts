@@ -22,12 +22,6 @@ export function differingSettings(instances: readonly Instance[]): readonly stri
   });
 }
 
-/** Returns one text for all settings that a change of primary may change, or none. */
-export function unsharedSettings(instances: readonly Pick<Inspection, 'settings'>[]): readonly string[] {
-  const names = namesIn(instances).filter((name) => new Set(instances.map(({ settings }) => ownValue(settings, name))).size > 1);
-  return names.length === 0 ? [] : [`the same ${names.join(', ')}, where it differs from this primary`];
-}
-
 /** An instance that lacks one of these archives nothing as the primary. Their values may differ by host. */
 const ARCHIVE_SETTINGS = ['archive_mode', 'archive_command', 'archive_library'];
 

@@ -90,8 +90,10 @@ export class FleetFollower {
   }
 
   async #check(declaration: Declaration, scope: ApplyRequest['scope']): Promise<Pick<HostSurvey, 'changes' | 'refusal'>> {
+    // Only the controller knows which losses an operator has confirmed, so it judges them.
+    const confirm = declaration.components.map(({ name }) => name);
     try {
-      const { changes } = await this.#options.rollouts.apply({ declaration, scope, by: 'the controller', dryRun: true });
+      const { changes } = await this.#options.rollouts.apply({ declaration, scope, by: 'the controller', confirm, dryRun: true });
       return { changes };
     } catch (error) {
       if (!(error instanceof RequestRefused)) throw error;

@@ -2,6 +2,7 @@
 import type { DeclarationReport } from '../../../report/health/evidence.js';
 import { markOf } from '../../../report/health/revisions.js';
 import type { Declaration, Share } from '../components.js';
+import type { RestartRequest } from '../contract.js';
 import { isSame } from '../difference.js';
 import { neededJobs } from '../plan.js';
 import { type Change, compareStamps, type FleetRecord, isUnderWay, type RolloutRecord } from '../record.js';
@@ -82,7 +83,7 @@ export function decideApply(fleet: Fleet, request: FleetApply, shares: readonly 
 }
 
 /** The shares keep their ids, so every host keeps its declaration. */
-export function decideRestart(fleet: Fleet, request: { readonly component: string; readonly by: string }): Decision {
+export function decideRestart(fleet: Fleet, request: RestartRequest): Decision {
   const busy = whyBusy(fleet.hosts);
   if (busy !== undefined) return refuse(busy);
   const present = presentRecord(fleet, '');
