@@ -55,6 +55,12 @@ test('a change creates what is missing, and neither drops nor alters what exists
   await asOwner('my-App', 'Wiki-2', 'create table pages ()');
 });
 
+test('the owner of another database cannot connect until that is granted', async () => {
+  await expect(asOwner('shop', 'Wiki-2', 'select')).rejects.toThrow('permission denied for database');
+  await db.sql('grant connect on database "Wiki-2" to shop');
+  await asOwner('shop', 'Wiki-2', 'select');
+});
+
 test('a database that is dropped while the server runs is reported, and not replaced by an empty one', async () => {
   declare({ archive: { owner: 'shop' } });
   await write();

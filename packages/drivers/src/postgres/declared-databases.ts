@@ -112,6 +112,8 @@ export class DeclaredDatabases {
         await server.query(`create role "${owner}" login password ${sqlText(verifier)}`, call, CREATE_MS);
       }
       await server.query(`create database "${name}" owner "${owner}"`, call, CREATE_MS);
+      // Otherwise the owner of any other database could read its schema, and before version 15 create objects in it.
+      await server.query(`set local synchronous_commit = local; revoke all on database "${name}" from public`, call, CREATE_MS);
       call.tell?.(`created the database ${name}, which belongs to ${owner}`);
     } catch (cause) {
       if (cause instanceof NotUp) throw cause;
