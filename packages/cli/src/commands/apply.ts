@@ -147,6 +147,16 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
   };
 }
 
+/** Shows a rollout of all hosts that another command makes from this host. */
+export async function showRollout(
+  host: string,
+  change: (options: ChangeOptions) => Promise<ChangeResult>,
+): Promise<ChangeResult> {
+  const result = await change(printingOptions({ forAllFrom: host }));
+  if (result.rollout !== undefined) showOutcome(createTerminal(), result.rollout, {});
+  return result;
+}
+
 function printDocument(flags: ChangeFlags, result: ChangeResult, host?: string): void {
   const { rollout, hosts: _hosts, behind: _behind, ...plan } = result;
   const { changes, keyspaces, store, addedStore } = plan;

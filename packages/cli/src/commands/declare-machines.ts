@@ -87,16 +87,23 @@ function addGrow(program: ReknitCommand): void {
     .command('grow')
     .summary('Move the deployment of one machine into a fleet')
     .description(
-      'Lets the empty fleet of "reknit install" take over what one of its machines runs on its own. With --prepare it writes DIR/grow.yaml unless that exists, copies the env files to the other hosts, and checks all hosts. Without it, it copies and checks again, stops the old deployment, renames its file to FILE.before-growing, and deploys DIR/grow.yaml, which becomes DIR/reknit.yaml. If that fails, it starts the old deployment again. Databases keep their directories, and get their replicas afterwards, while the programs serve. Run it again after a failure or an interruption. See docs/fleets.md#from-one-machine-to-three',
+      'Lets the empty fleet of "reknit install" take over what one of its machines runs on its own. With --prepare it writes DIR/grow.yaml or carries the later changes of the machine into it, copies the env files to the other hosts, and checks all hosts. Without it, it does that again, stops the old deployment, renames its file to FILE.before-growing, and deploys DIR/grow.yaml, which becomes DIR/reknit.yaml. If that fails, it starts the old deployment again. Databases keep their directories, and get their replicas afterwards, while the programs serve. The machine records each stage, so run it again after a failure or an interruption, from any copy of DIR. See docs/fleets.md#from-one-machine-to-three',
     )
     .argument('<host:file>', 'the host, and the whole path of the reknit.yaml that runs there')
     .argument('[dir]', 'the directory of "reknit init"', 'fleet')
     .option('--prepare', 'stop before the takeover')
     .option('--undo', 'stop what the fleet runs, and give the data and the file back to that machine')
+    .option('--confirm <names>', 'accept the losses that a refusal has named; separate the names with commas', (text) =>
+      text.split(','),
+    )
     .option('--data <dir>', 'the data directory of that deployment (default: "data" of its file, else .reknit beside it)')
     .json('grow')
     .examples('grow a:/srv/shop/reknit.yaml --prepare', 'grow a:/srv/shop/reknit.yaml')
     .runs(async (origin, dir, options) => (await import('./grow.js')).grow(folderOf(dir), origin, options));
+  program
+    .command('takeover', { hidden: true })
+    .requiredOption('--data <dir>')
+    .runs(async ({ data }) => (await import('./grow.js')).takeover(data));
 }
 
 function addInstall(program: ReknitCommand): void {

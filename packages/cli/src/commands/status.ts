@@ -8,6 +8,7 @@ import {
   findCluster,
   layoutIn,
   type MemberView,
+  noteOnGrowth,
   readStatus,
   silentAgentSentence,
   siteOf,
@@ -16,7 +17,7 @@ import {
   type UnsafeSetting,
   unsafeSettingsIn,
 } from '@reknit/operations/cluster';
-import { formatBytes, formatCount, OperationError } from '@reknit/operations/common';
+import { formatBytes, formatCount, OperationError, warnings } from '@reknit/operations/common';
 import { planSentence } from '@reknit/operations/reconfigure';
 import { isPlannedChange, noticesAmong } from '@reknit/recovery';
 import * as v from 'valibot';
@@ -68,6 +69,8 @@ export const STATUS = task(
   v.object({ local: v.exactOptional(v.boolean()) }),
   async (options: StatusOptions): Promise<Report> => {
     const report = await readStatus(addressed(options), options.local === true ? 'local' : 'fleet');
+    const growth = report.cluster.dataDir && noteOnGrowth(report.cluster.dataDir);
+    if (growth) warnings.publish(`warning: ${growth}`);
     const instances = report.agent === undefined ? [] : instancesOf(report.agent, report.members);
     return { ...report, instances, unsafe: unsafeSettingsIn(report.cluster.dataDir) };
   },

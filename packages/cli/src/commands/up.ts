@@ -28,6 +28,7 @@ import {
   refuseAgentOfOtherContainer,
   rememberTryHere,
   requireLinux,
+  resumeTakeover,
   storageFlagsOf,
   type UpPlan,
   withJoining,
@@ -64,6 +65,7 @@ export async function up({ detach, ...given }: UpOptions): Promise<number> {
   if (detach === true) return await runDetached(options);
   rememberTryHere(options);
   const start = await declaredStart(options).catch((error: unknown) => storedStart(error, options));
+  resumeTakeover(start[0].dataDir);
   return await runInForeground(...start);
 }
 

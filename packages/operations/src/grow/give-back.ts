@@ -1,49 +1,86 @@
 // The way back from a fleet to the single machine. That knows nothing of other copies, and would serve its own however old it is. So its
 // file gets its name back only while no other host has data, and a copy leaves its directory only while the machine has the primary.
-import { existsSync, writeFileSync } from 'node:fs';
-import { parseJson, shellWord } from '@reknit/base';
-import { withSectionsOf } from '@reknit/config/read';
+import { isDeepStrictEqual } from 'node:util';
+import { shellWord } from '@reknit/base';
+import { valuesOf } from '@reknit/config/read';
 import { parseReknitFile } from '@reknit/host/components';
+import type { GrowthRecord } from '../cluster/deployment/growth-record.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import { saveText } from '../hosts/staged-file.js';
 import { type Copy, findCopies } from './checks.js';
 import { databasesOf, directoriesOn, directoryOf, withoutReplicas } from './declaration.js';
-import { componentNamesIn, deploy, type Fleet, type Growth, readGrowth, reopen, statusOf } from './fleet.js';
-import { roleFileIn } from './single-machine.js';
+import { saveDraft } from './draft.js';
+import {
+  conditionsOn,
+  deploy,
+  deployedText,
+  type Fleet,
+  type Growth,
+  hasComponents,
+  newRecord,
+  orderMachine,
+  readGrowth,
+  reopen,
+  requireAllHosts,
+  takenOver,
+  withoutComponents,
+} from './fleet.js';
 
 /** Stops all that the fleet runs, and leaves the machine ready to start. It can be repeated. @throws OperationError */
-export async function giveBack(fleet: Fleet): Promise<void> {
-  const { present, waitingFile, single } = fleet;
-  const isTakenOver = componentNamesIn(present.text).length > 0;
-  if (!isTakenOver && !existsSync(waitingFile))
-    throw invalidError(
-      `neither ${present.file} nor ${waitingFile} has components`,
-      'name the folder from which the fleet has grown',
-    );
-  const growth = readGrowth(fleet, isTakenOver ? present.file : waitingFile);
-  if (isTakenOver) requireSameComponents(growth);
+export async function giveBack(fleet: Fleet): Promise<Fleet> {
+  requireAllHosts(fleet);
+  // Only a takeover that version 0.7.0 has broken off has no record.
+  const growth = fleet.record === undefined ? readGrowth(fleet, fleet.draftFile) : takenOver(fleet);
+  if (fleet.record !== undefined) {
+    requireSameComponents(growth);
+    requireSameReleases(growth, fleet.record);
+  }
   const copies = await findCopies(growth);
   if (copies.length > 0) await removeReplicas(growth, copies);
   await requireNoReplica(growth);
-  if (isTakenOver) writeFileSync(waitingFile, present.text, { mode: 0o600 });
-  const text = withSectionsOf(present.text, { source: '', paths: [['components']] });
-  saveText(present.file, text);
-  if (!(await deploy(fleet, { ...present, text }))) throw unfinished(fleet, 'the fleet has not stopped its components');
-  const left = (await statusOf(fleet.first)).instances.find(({ pid }) => pid !== null);
-  if (left !== undefined) throw unfinished(fleet, `${left.name} still runs on ${fleet.first.name}`, 'wait for its exit');
-  await handDatasetsOver(fleet);
-  await single.reinstate();
+  return await orderMachine(fleet, newRecord(fleet, 'going-back', growth.folder.text));
 }
 
-/** The machine's records are from before the growth, so it is told which data the fleet has last had in each directory. */
-async function handDatasetsOver({ single, first, present }: Fleet): Promise<void> {
-  for (const database of databasesOf(single.origin)) {
-    const file = roleFileIn(present.data, database.name, first.name);
-    const text = await first.shell.run(`read ${file}`, `[ ! -e ${shellWord(file)} ] || cat ${shellWord(file)}`);
-    const { dataset } = Object(parseJson(text));
-    // A takeover may fail before the fleet has adopted the data.
-    if (typeof dataset === 'string') await single.accept(database, dataset);
+/** After `--undo` the files of the folder and of the hosts still have the components, which go back into the draft. */
+export async function forgetGrowth(fleet: Fleet): Promise<Fleet> {
+  const { present, record } = fleet;
+  if (record?.failure === undefined) {
+    if (hasComponents(present.text)) saveDraft(fleet, present.text);
+    const text = withoutComponents(present.text);
+    saveText(present.file, text);
+    if (!(await deploy(fleet, { ...present, text }))) throw unfinished(fleet, 'not all hosts have the empty file');
   }
+  const hosts = await Promise.all(fleet.hosts.map((host) => reopen(host, present)));
+  return await orderMachine({ ...fleet, hosts, first: hosts[fleet.hosts.indexOf(fleet.first)]! }, 'forget');
+}
+
+/** A single machine has no use for these fields. */
+const OF_A_FLEET = { hosts: undefined, instances: undefined, replication: undefined, whenCutOff: undefined };
+
+/** Returns the components that the fleet has changed or removed since it has grown, and whose entry in the machine's file is as it was. */
+export function outdatedIn(
+  texts: Readonly<Record<'grown' | 'deployed' | 'originThen' | 'originNow', string>>,
+): readonly string[] {
+  const componentsIn = (text: string): Readonly<Record<string, object>> => Object(valuesOf(text)).components ?? {};
+  const isSame = (name: string, ...both: readonly string[]): boolean => {
+    const [one, other] = both.map((text) => ({ ...componentsIn(text)[name], ...OF_A_FLEET }));
+    return isDeepStrictEqual(one, other);
+  };
+  return Object.keys(componentsIn(texts.originNow)).filter(
+    (name) => !isSame(name, texts.grown, texts.deployed) && isSame(name, texts.originThen, texts.originNow),
+  );
+}
+
+/** An old release may not fit the data that a newer one has written. */
+function requireSameReleases(growth: Growth, { text: grown, originText: originThen }: GrowthRecord): void {
+  const { single, command, options } = growth;
+  const { host, path, text: originNow } = single.origin;
+  const names = outdatedIn({ grown, deployed: deployedText(growth), originThen, originNow });
+  if (names.every((name) => options.confirm?.includes(name))) return;
+  throw invalidError(
+    `${names.join(', ')} has changed in the fleet, and ${host} would run it as before the growth`,
+    `make that change in ${host}:${path}.before-growing too, or run  ${command} --undo --confirm ${names.join(',')}`,
+  );
 }
 
 const unfinished = ({ command }: Fleet, cause: string, cure = 'correct that'): OperationError =>
@@ -74,8 +111,7 @@ function requireSameComponents(growth: Growth): void {
 async function removeReplicas(growth: Growth, copies: readonly Copy[]): Promise<void> {
   const { single, first, folder, options } = growth;
   await requirePrimaries(growth, copies);
-  const deployed = (await reopen(first, folder)).machine.facts.yaml!;
-  const text = componentNamesIn(deployed).length > 0 ? withoutReplicas(single.origin, deployed) : '';
+  const text = withoutReplicas(single.origin, growth.record === undefined ? folder.text : deployedText(growth));
   const read = parseReknitFile(text, folder.configDir);
   const isSame =
     read.ok && databasesOf(single.origin).every((old) => directoriesOn(first.name, read.file).get(old.name) === directoryOf(old));
@@ -96,7 +132,7 @@ async function removeReplicas(growth: Growth, copies: readonly Copy[]): Promise<
 async function requireNoReplica(growth: Growth): Promise<void> {
   const { single, first, folder } = growth;
   const names = databasesOf(single.origin).map(({ name }) => name);
-  const { conditions } = await statusOf(first);
+  const conditions = await conditionsOn(first);
   const other = conditions
     .flatMap(({ kind, name, roles = [] }) => (kind === 'component' && names.includes(name) ? roles : []))
     .find(({ host }) => host !== first.name);
@@ -110,7 +146,7 @@ async function requireNoReplica(growth: Growth): Promise<void> {
 
 async function requirePrimaries(growth: Growth, copies: readonly Copy[]): Promise<void> {
   const { first } = growth;
-  const { conditions } = await statusOf(first);
+  const conditions = await conditionsOn(first);
   for (const { name, host, directory } of copies) {
     const { roles = [], state } = conditions.find(({ id }) => id === `component/${name}`) ?? {};
     const primary = roles.find(({ role }) => role === 'primary');

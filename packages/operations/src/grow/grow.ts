@@ -1,22 +1,36 @@
 // `reknit grow`: an empty fleet takes over the deployment of one of its machines, in two rollouts. The first adopts the databases where they
 // lie and starts the programs. It makes no copy, so its time does not depend on a copy's, and the machine can simply start again if it
-// fails. The second adds the replicas while the programs serve.
+// fails. The machine leads that itself, in takeover.ts. The second adds the replicas while the programs serve.
 //
-// Until the first has succeeded, the fleet's next file waits in DIR/grow.yaml, where neither `install` nor `apply --fleet` starts it.
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import type { ReknitFile } from '@reknit/host/components';
-import { VERIFICATION_DEFAULTS } from '@reknit/recovery';
+// Each run begins with the stage that the machine has recorded, so any folder of the fleet can continue what another has begun.
+import { rmSync } from 'node:fs';
+import { isLedByMachine, whyUnfinished } from '../cluster/deployment/growth-record.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
-import { sleep } from '../common/sleep.js';
-import { saveText } from '../hosts/staged-file.js';
 import { type Problem, problemOf } from '../install/check-network.js';
 import { envFilesOn, readOwnedFile, writeOwnedFile } from '../install/env-files.js';
-import { readLogin } from '../install/fleet-folder.js';
+import { areEquivalent, readLogin, withDeclarationOf, YAML } from '../install/fleet-folder.js';
 import { Ssh } from '../install/ssh.js';
 import { findMissingPrograms, findProblems } from './checks.js';
-import { grownText, movableIn, warningsOf, withoutReplicas, withoutSoaks } from './declaration.js';
-import { componentNamesIn, deploy, type Fleet, type GrowOptions, type Growth, openFleet, readGrowth, statusOf } from './fleet.js';
-import { giveBack } from './give-back.js';
+import { movableIn, warningsOf } from './declaration.js';
+import { draftFilesOf, updateDraft } from './draft.js';
+import {
+  componentNamesIn,
+  deploy,
+  type Fleet,
+  type GrowOptions,
+  type Growth,
+  installedOn,
+  newRecord,
+  openFleet,
+  orderMachine,
+  readGrowth,
+  reopen,
+  requireAllHosts,
+  takenOver,
+} from './fleet.js';
+import { forgetGrowth, giveBack } from './give-back.js';
+import { findLosses } from './losses.js';
+import { findOtherReleases } from './other-releases.js';
 
 export interface Grown {
   /** After `refused` nothing was stopped. */
@@ -29,55 +43,79 @@ export interface Grown {
   readonly next: readonly string[];
 }
 
+const NOTHING = { problems: [], warnings: [] };
+
 /** @throws OperationError */
 export async function growFleet(dir: string, options: GrowOptions): Promise<Grown> {
   using ssh = new Ssh(readLogin(dir), options.askPassword);
-  const fleet = await openFleet(ssh, dir, options);
-  const { present, waitingFile: file, single, command } = fleet;
-  const nothing = { problems: [], warnings: [] };
-  if (options.undo) {
-    if (single.isRetired) await giveBack(fleet);
-    else requireEmpty(fleet);
-    const next = [...(await single.adviceOnBackups()), `If it does not run, ${single.howToStart}`];
-    return { ...nothing, file, outcome: 'undone', next };
+  let fleet = await openFleet(ssh, dir, options);
+  if (options.prepare) refuseBegun(fleet);
+  if (isLedByMachine(fleet.record?.stage)) {
+    fleet = await orderMachine(fleet, 'go-on');
+    if (!options.undo) refuseFailed(fleet);
   }
-  const isTakenOver = single.isRetired && componentNamesIn(present.text).length > 0;
-  if (isTakenOver && options.prepare)
-    throw invalidError(`the fleet has taken ${options.path} over already`, `edit ${present.file}, and run  reknit apply --fleet`);
-  if (!isTakenOver) {
-    const growth = prepare(fleet);
-    const missing = single.isRetired ? [] : await findMissingPrograms(growth);
-    if (missing.length > 0) return { file, problems: missing, warnings: [], outcome: 'refused', next: [] };
-    const unwritten = await bringEnvFiles(growth);
-    options.onStep('begun', 'checking the hosts');
-    const result = { file, problems: [...unwritten, ...(await findProblems(growth))], warnings: warningsOf(single.origin) };
-    if (result.problems.length > 0) return { ...result, outcome: 'refused', next: [] };
-    if (options.prepare)
-      return { ...result, outcome: 'prepared', next: [...adviceOnFiles(growth), `Read ${file}, and then run  ${command}`] };
-    await takeOver(growth);
-    saveText(present.file, growth.folder.text);
+  if (options.undo) return await undo(fleet);
+  if (fleet.record?.stage === 'given-back') fleet = await forgetGrowth(fleet);
+  if (fleet.record === undefined) {
+    const { growth, result } = await prepare(fleet);
+    if (result.outcome === 'refused' || options.prepare) return result;
+    await Promise.all(growth.hosts.map(async (host) => (await reopen(host, growth.folder)).grantAccess('keep')));
+    fleet = await orderMachine(fleet, newRecord(fleet, 'taking-over', growth.folder.text));
+    refuseFailed(fleet);
   }
-  rmSync(file, { force: true });
-  await addReplicas(readGrowth(fleet, present.file));
-  const unit = `If a unit of ${single.origin.user} has started ${options.path} on ${options.host}, disable it.`;
-  return { ...nothing, file: present.file, outcome: 'grown', next: [unit] };
+  return await finish(fleet);
 }
 
-function prepare(fleet: Fleet): Growth {
-  const { present, waitingFile, single, command, options } = fleet;
+function refuseBegun({ record, present, options }: Fleet): void {
+  if (record === undefined || record.stage === 'given-back') return;
+  const grown = [
+    `the fleet has taken ${options.path} over already`,
+    `edit ${present.file}, and run  reknit apply --fleet`,
+  ] as const;
+  throw invalidError(...(whyUnfinished(record) ?? grown));
+}
+
+/** The record stays, so that `status` tells the failure in any terminal. */
+function refuseFailed({ record, first, single, draftFile, command }: Fleet): void {
+  if (record?.stage !== 'given-back') return;
+  if (record.failure === undefined)
+    throw new OperationError(`${command} --undo  was under way, and has ended`, 'run that again to finish it, or this to grow');
+  const again = `correct that in ${draftFile} or on the hosts, and run this again`;
+  throw new OperationError(
+    `the fleet has not taken over (${record.failure}), and ${first.name} ${record.isBack ? 'runs on its own again' : 'has not started again'}`,
+    record.isBack ? again : `${single.howToStart} ; then ${again}`,
+  );
+}
+
+async function undo(found: Fleet): Promise<Grown> {
+  const { record, single, draftFile: file } = found;
+  if (record === undefined && !single.isRetired) requireEmpty(found);
+  else await forgetGrowth(record?.stage === 'given-back' ? found : await giveBack(found));
+  const next = [...(await single.adviceOnBackups()), `If it does not run, ${single.howToStart}`];
+  return { ...NOTHING, file, outcome: 'undone', next };
+}
+
+async function prepare(fleet: Fleet): Promise<{ readonly growth: Growth; readonly result: Grown }> {
+  const { draftFile: file, single, command, options } = fleet;
+  requireAllHosts(fleet);
   if (!single.isRetired) requireEmpty(fleet);
-  if (!existsSync(waitingFile)) {
-    if (!options.prepare)
-      throw invalidError(`there is no ${waitingFile} yet`, `let  ${command} --prepare  write it, and read it`);
-    writeFileSync(waitingFile, grownText(single.origin, present.text, present.settings), { mode: 0o600 });
-    options.onStep('done', `${waitingFile} declares the components for ${fleet.hosts.map(({ name }) => name).join(', ')}`);
-  }
-  return readGrowth(fleet, waitingFile);
+  const overwritten = await updateDraft(fleet);
+  const growth = readGrowth(fleet, file);
+  const missing = single.isRetired ? [] : await findMissingPrograms(growth);
+  const refused = { file, warnings: [], outcome: 'refused', next: [] } as const;
+  if (missing.length > 0) return { growth, result: { ...refused, problems: [...overwritten, ...missing] } };
+  const unwritten = await bringEnvFiles(growth);
+  options.onStep('begun', 'checking the hosts');
+  const found = await Promise.all([findOtherReleases(growth), findLosses(growth), findProblems(growth)]);
+  const result = { ...refused, problems: [...overwritten, ...unwritten, ...found.flat()], warnings: warningsOf(single.origin) };
+  if (result.problems.length > 0) return { growth, result };
+  const next = [...adviceOnFiles(growth), `Read ${file}, and then run  ${command}`];
+  return { growth, result: { ...result, outcome: 'prepared', next } };
 }
 
 /** A takeover that fails must have nothing else to undo. */
 function requireEmpty({ present, hosts }: Fleet): void {
-  const names = new Set([present.text, ...hosts.map(({ machine }) => machine.facts.yaml!)].flatMap(componentNamesIn));
+  const names = new Set([present.text, ...hosts.map(installedOn)].flatMap(componentNamesIn));
   if (names.size > 0)
     throw invalidError(
       `the fleet has components already: ${[...names].join(', ')}`,
@@ -105,48 +143,35 @@ async function bringEnvFiles({ folder, grown, first, hosts, options: { onStep } 
   return problems;
 }
 
-/** One script stops the old deployment and begins the rollout, so a lost connection cannot come between them. */
-async function takeOver(growth: Growth): Promise<void> {
-  const { folder, grown, single, first, options } = growth;
-  const launch = await single.readLaunch();
-  options.onStep('done', `the hosts are ready; stopping the deployment on ${first.name}, and starting it in the fleet`);
-  const text = withoutSoaks(grown, withoutReplicas(single.origin, folder.text));
-  const isDeployed = await deploy(growth, { ...folder, text }, single.retirement);
-  const why = isDeployed ? await whyNotSettled(growth) : 'see above';
-  if (why === undefined) return;
-  options.onLine('stderr', `The takeover has failed (${why}). Going back.`);
-  await giveBack(growth);
-  const isBack = launch !== undefined && (await single.start(launch, options.onLine)).code === 0;
-  const again = `correct that in ${folder.file} or on the hosts, and run this again`;
-  throw new OperationError(
-    `the fleet has not taken over (${why}), and ${first.name} ${isBack ? 'runs on its own again' : 'serves nothing'}`,
-    isBack ? again : `${single.howToStart} ; then ${again}`,
-  );
+/** After the growth this deploys nothing, because the folder may be older than what runs. */
+async function finish(fleet: Fleet): Promise<Grown> {
+  const { record, first, single, options } = fleet;
+  const growth = takenOver(fleet);
+  const { file, text } = growth.folder;
+  for (const path of draftFilesOf(fleet)) rmSync(path, { force: true });
+  if (record?.stage === 'copying') await addReplicas(growth);
+  else if (!isInstalled(text, installedOn(first)) || (await first.differenceFrom(YAML)) !== undefined)
+    throw new OperationError(
+      `the fleet has taken ${options.path} over already, and ${file} differs from what is deployed`,
+      'compare them with  reknit apply --fleet --dry-run',
+    );
+  const unit = `If a unit of ${single.origin.user} has started ${options.path} on ${options.host}, disable it.`;
+  return { ...NOTHING, file, outcome: 'grown', next: [unit] };
 }
 
-const longestSoakIn = ({ components }: ReknitFile): number =>
-  Math.max(...components.map(({ policy }) => policy.soakMs ?? VERIFICATION_DEFAULTS.soakMs));
+const isInstalled = (text: string, installed: string): boolean => areEquivalent(withDeclarationOf(text, installed), installed);
 
-/** Makes up for the soaks, all at once and while clients are served. */
-async function whyNotSettled({ grown, hosts, options }: Growth): Promise<string | undefined> {
-  const soakMs = longestSoakIn(grown);
-  options.onStep('begun', 'checking that everything stays up');
-  await sleep(soakMs);
-  const statuses = await Promise.all(hosts.map(statusOf));
-  const failed = statuses
-    .flatMap(({ instances }) => instances)
-    .find(({ state, uptimeMs = soakMs }) => !['living', 'finished', 'elsewhere'].includes(state) || uptimeMs < soakMs);
-  if (failed !== undefined) return `${failed.name} has not stayed up; see  reknit logs ${failed.name}`;
-  const down = statuses[0]!.conditions.find(({ kind, state }) => kind === 'component' && state === 'down');
-  return down && `${down.name} is down: ${down.reason}`;
-}
-
+/** A host that is away catches up by itself, so it does not keep the growth from ending. */
 async function addReplicas(growth: Growth): Promise<void> {
-  const { folder, first, command, options } = growth;
+  const { folder, first, record, command, options } = growth;
   options.onStep('done', `the fleet has taken over; deploying all of ${folder.file}, with the replicas`);
-  if (await deploy(growth, folder)) return;
-  throw new OperationError(
-    `the fleet has taken over from ${first.name}, but does not run all of ${folder.file}`,
-    `correct that, and run this again; or go back with  ${command} --undo`,
-  );
+  const isEverywhere = await deploy(growth, folder);
+  if (!isEverywhere && !isInstalled(folder.text, installedOn(await reopen(first, folder))))
+    throw new OperationError(
+      `the fleet has taken over from ${first.name}, but does not run all of ${folder.file}`,
+      `correct that, and run this again; or go back with  ${command} --undo`,
+    );
+  await orderMachine(growth, { ...record!, stage: 'grown', text: folder.text });
+  if (!isEverywhere)
+    throw new OperationError(`the fleet has grown, but not every host runs its part of ${folder.file}`, 'see  reknit status');
 }

@@ -1,15 +1,16 @@
-// The deployment of a single machine, as `reknit grow` reaches it over ssh. Its commands run as the user who has started it.
+// The deployment of a single machine, as `reknit grow` reaches it over ssh, and the takeover on the machine itself.
+// Its commands run as the user who has started it.
 import { posix } from 'node:path';
 import { shellWord } from '@reknit/base';
 import type { ProcessComponent } from '@reknit/drivers';
 import { decodeYaml } from '@reknit/host/components';
-import { grownMarkIn } from '../cluster/deployment/grown-mark.js';
+import { grownMarkIn, type Launch } from '../cluster/deployment/growth-record.js';
 import { OF_THE_AGENT } from '../cluster/orders/exec.js';
 import { invalidError } from '../common/operation-error.js';
 import { HOMES } from '../install/host-paths.js';
-import type { RemoteHost } from '../install/remote-host.js';
-import { type Ended, failureOf, type OnLine } from '../install/ssh.js';
+import { type Ended, failureOf } from '../install/ssh.js';
 import { backupFoldersIn, type ReadOrigin, readOrigin } from './declaration.js';
+import type { Shell } from './local-shell.js';
 
 /** Under this name no unit and no habit starts the file again beside the fleet. */
 const retired = (path: string): string => `${path}.before-growing`;
@@ -20,12 +21,9 @@ const NODE = `${HOMES.current}/node/bin/node`;
 export const roleFileIn = (dataDir: string, component: string, peer: string): string =>
   posix.join(dataDir, 'components', `${component}.${peer}.role.json`);
 
-/** How the running agent was started. Its programs have inherited that. */
-export interface Launch {
-  /** Node.js and the script of its installation. */
-  readonly words: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  readonly umask: string;
+interface Host {
+  readonly name: string;
+  readonly shell: Shell;
 }
 
 const START = `const { words: [program, ...words], env } = JSON.parse(fs.readFileSync(0, "utf8"));
@@ -42,11 +40,11 @@ fs.renameSync(file + ".next", file);`;
 export class SingleMachine {
   readonly origin: ReadOrigin;
   readonly dataDir: string;
-  /** An earlier run has stopped it. */
+  /** Its file is renamed. */
   readonly isRetired: boolean;
-  readonly #host: RemoteHost;
+  readonly #host: Host;
 
-  private constructor(host: RemoteHost, { origin, dataDir, isRetired }: Pick<SingleMachine, 'origin' | 'dataDir' | 'isRetired'>) {
+  private constructor(host: Host, { origin, dataDir, isRetired }: Pick<SingleMachine, 'origin' | 'dataDir' | 'isRetired'>) {
     this.#host = host;
     this.origin = origin;
     this.dataDir = dataDir;
@@ -54,7 +52,7 @@ export class SingleMachine {
   }
 
   /** @throws OperationError */
-  static async open(host: RemoteHost, path: string, data: string | undefined): Promise<SingleMachine> {
+  static async open(host: Host, path: string, data: string | undefined): Promise<SingleMachine> {
     const [own, old] = [path, retired(path)].map(shellWord);
     const script = `if [ -f ${old} ]; then echo retired; base64 -w 0 ${old}; [ ! -e ${own} ] || printf '\\nboth'; elif [ -f ${own} ]; then echo present; base64 -w 0 ${own}; fi`;
     const [state, encoded = '', both] = (await host.shell.run(`read ${path}`, script)).split('\n');
@@ -86,11 +84,18 @@ export class SingleMachine {
       : undefined;
   }
 
-  /** A script that stops the deployment. The file goes first, so that no unit starts it again. It can be repeated, and is silent unless it fails. */
-  get retirement(): string {
+  /** Stops the deployment. The file goes first, so that no unit starts it again. It can be repeated. @throws OperationError */
+  async retire(command: string): Promise<void> {
     const [own, old] = [this.origin.path, retired(this.origin.path)].map(shellWord);
-    return `[ -e ${old} ] || mv -T ${own} ${old}
-said=$( ( ${this.#asOwner(['touch', grownMarkIn(this.dataDir)])} && ${this.#command('down')}) 2>&1) || { echo "$said" >&2; exit 1; }`;
+    await this.#host.shell.run(`rename ${this.origin.path}`, `[ -e ${old} ] || mv -T ${own} ${old}\n${this.#syncFolder}`);
+    await this.mark(command);
+    await this.#host.shell.run(`stop ${this.origin.path}`, this.#command('down'));
+  }
+
+  /** @param command what finishes the growth, or nothing once it is finished @throws OperationError */
+  async mark(command: string): Promise<void> {
+    const mark = grownMarkIn(this.dataDir);
+    await this.#host.shell.run(`write ${mark}`, this.#asOwner(['sh', '-c', 'printf %s "$1" > "$0" && sync "$0"', mark, command]));
   }
 
   /** Lets its next start adopt these data of the database, whatever its own record says. It must be stopped. @throws OperationError */
@@ -104,7 +109,7 @@ said=$( ( ${this.#asOwner(['touch', grownMarkIn(this.dataDir)])} && ${this.#comm
     const [own, old] = [this.origin.path, retired(this.origin.path)].map(shellWord);
     await this.#host.shell.run(
       `rename ${retired(this.origin.path)}`,
-      `${this.#asOwner(['rm', '-f', grownMarkIn(this.dataDir)])}\n[ -e ${own} ] || mv -T ${old} ${own}`,
+      `${this.#asOwner(['rm', '-f', grownMarkIn(this.dataDir)])}\n[ -e ${own} ] || mv -T ${old} ${own}\n${this.#syncFolder}`,
     );
   }
 
@@ -141,9 +146,14 @@ for file in cmdline environ status; do base64 -w 0 "/proc/$pid/$file"; echo; don
   }
 
   /** Starts the deployment again. Its variables may be secret, so they travel on standard input. */
-  start({ words, env, umask }: Launch, onLine: OnLine): Promise<Ended> {
+  start({ words, env, umask }: Launch): Promise<Ended> {
     const input = JSON.stringify({ words: [...words, ...this.#up], env });
-    return this.#host.shell.attempt(this.#asOwner([NODE, '-e', START], umask), { input, onLine });
+    return this.#host.shell.attempt(this.#asOwner([NODE, '-e', START], umask), { input });
+  }
+
+  /** The record must not be ahead of a name after a power cut. */
+  get #syncFolder(): string {
+    return `sync ${shellWord(posix.dirname(this.origin.path))}`;
   }
 
   get #up(): readonly string[] {

@@ -1,8 +1,9 @@
 // Runs a command from the operator's machine: over ssh, on the first host that runs. For `apply` the file goes along.
 
 import { parseJson } from '@reknit/base';
-import { withSectionsOf } from '@reknit/config/read';
+import { valuesOf, withSectionsOf } from '@reknit/config/read';
 import type { PlannedRelease } from '../cluster/deploy/planned-releases.js';
+import { whyUnfinished } from '../cluster/deployment/growth-record.js';
 import { EXIT_OF, readFromEach, requireHost } from '../cluster/fleet/fleet-commands.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
@@ -19,7 +20,7 @@ import {
 } from './fleet-folder.js';
 import { isEdited, isOfThisCluster } from './inspect.js';
 import { cureForOtherHosts, unknownHostIn } from './plan.js';
-import { type CommandOptions, RemoteHost, stagedName } from './remote-host.js';
+import { RemoteHost, stagedName } from './remote-host.js';
 import { type AskPassword, type OnLine, Ssh } from './ssh.js';
 
 interface Forwarded {
@@ -36,7 +37,7 @@ interface Forwarded {
   readonly query?: { readonly host: string | undefined; readonly isForAll: boolean; readonly isEndless: boolean };
 }
 
-type Run = Pick<Forwarded, 'words' | 'confirm' | 'onLine'> & Pick<CommandOptions, 'before'>;
+type Run = Pick<Forwarded, 'words' | 'confirm' | 'onLine'>;
 
 const warn = (text: string): void => warnings.publish(`warning: ${text}`);
 
@@ -59,6 +60,8 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
       `no running host of ${dir} can be reached`,
       'fix what is named above, or start them with  reknit install',
     );
+  if (use === 'deploy') refuseUnfinishedGrowth(hosts);
+  if (command.words[0] === 'status') await warnOfGrowth(ssh, folder, runners[0]);
   onLine('stderr', `The fleet of ${folder.file}, through host ${runners.map(({ name }) => name).join(', ')}:`);
   if (use !== 'none') return await applyThrough(runners[0], hosts, folder, command);
   if (query === undefined) return await runConfirmed(runners[0], command);
@@ -67,12 +70,27 @@ export async function forwardToFleet(dir: string, command: Forwarded): Promise<n
   return Math.max(code, query.isForAll && hosts.length < names.length ? EXIT_OF.unreachable : 0);
 }
 
-async function runConfirmed(runner: RemoteHost, { words, confirm, onLine, before }: Run): Promise<number> {
+/** The folder may lack what the fleet has taken over, or still have what it has given back. */
+function refuseUnfinishedGrowth(hosts: readonly RemoteHost[]): void {
+  const obstacle = hosts.map(({ machine }) => whyUnfinished(machine.facts.growth)).find(Boolean);
+  if (obstacle !== undefined) throw invalidError(...obstacle);
+}
+
+/** The machine that grows tells that itself. The others are asked only while no file with components has been deployed. */
+async function warnOfGrowth(ssh: Ssh, folder: FleetFolder, { name, machine: { facts } }: RemoteHost): Promise<void> {
+  if (facts.growth !== undefined || Object(valuesOf(facts.yaml!)).components) return;
+  const others = folder.machines.filter((each) => each.name !== name);
+  const opened = await Promise.all(others.map((machine) => openHost(ssh, folder, folder.dir, machine)));
+  for (const obstacle of opened.flat().map(({ machine }) => whyUnfinished(machine.facts.growth)))
+    if (obstacle) warn(obstacle.join('; '));
+}
+
+async function runConfirmed(runner: RemoteHost, { words, confirm, onLine }: Run): Promise<number> {
   if (confirm !== undefined) {
     const [first = ''] = (await runner.reknit([...words, '--dry-run', '--json'])).output.trim().split(/^(?=\{)/m);
     await confirm(Object(parseJson(first)).releases ?? []);
   }
-  return (await runner.reknit(words, { onLine, before })).code;
+  return (await runner.reknit(words, { onLine })).code;
 }
 
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;

@@ -7,8 +7,12 @@ import type { FleetFolder } from './fleet-folder.js';
 export const HOMES = { current: '/opt/reknit', next: '/opt/reknit.next', older: '/opt/reknit.older' } as const;
 export type Home = keyof typeof HOMES;
 
-/** A command holds the first lock for its whole run. The second one is held by a restart, which outlives a lost connection. */
-export const LOCKS = { run: '/run/reknit-install.lock', restart: '/run/reknit-install-restart.lock' } as const;
+/** A command holds the first lock for its whole run. The second one is held by a restart, and the third by a takeover, which outlive a lost connection. */
+export const LOCKS = {
+  run: '/run/reknit-install.lock',
+  restart: '/run/reknit-install-restart.lock',
+  takeover: '/run/reknit-takeover.lock',
+} as const;
 
 /**
  * The first lines of each script. `record` has a line "DIGEST PATH" for each file as it was installed, which tells it from an edited

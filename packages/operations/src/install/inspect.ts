@@ -1,8 +1,9 @@
 // Finds out what a host is and has. It changes nothing, and needs only a shell and the usual tools there.
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
-import { shellWord } from '@reknit/base';
+import { readJson, shellWord } from '@reknit/base';
 import { decodeYaml } from '@reknit/host/components';
+import { GROWTH_RECORD, type GrowthRecord, growthRecordIn } from '../cluster/deployment/growth-record.js';
 import { type FleetFolder, type FleetMachine, IDENTITY_FILES, YAML } from './fleet-folder.js';
 import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
 import type { RemoteShell } from './ssh.js';
@@ -43,6 +44,8 @@ export interface HostFacts {
   readonly removedHosts?: readonly string[];
   /** Whether a `reknit install` is at work there. */
   readonly isLocked: boolean;
+  /** How far this machine's own deployment has grown into the fleet. */
+  readonly growth?: GrowthRecord | undefined;
   readonly digests: ReadonlyMap<string, string>;
   /** The files that are as they were installed. */
   readonly unedited: ReadonlySet<string>;
@@ -92,6 +95,7 @@ for file in ${[YAML, ...IDENTITY_FILES, ...files.map(({ path }) => path)].map(sh
 done
 sed 's/^/installed /' "$record"
 [ -e "$etc/${YAML}" ] && echo "yaml $(base64 -w 0 "$etc/${YAML}")"
+[ -e "${growthRecordIn('$data')}" ] && echo "growth $(base64 -w 0 "${growthRecordIn('$data')}")"
 echo "clock $(date +%s)"`;
 
 /** @throws OperationError */
@@ -129,6 +133,7 @@ export async function inspect(shell: RemoteShell, folder: FleetFolder, machine: 
     keepsNames: lines.includes('keeps-names'),
     removedHosts: all('removed'),
     isLocked: lines.includes('locked'),
+    growth: readJson(GROWTH_RECORD, () => Buffer.from(all('growth')[0] ?? '', 'base64').toString()),
     digests: new Map(
       all('file')
         .map(split)

@@ -19,7 +19,7 @@ import {
 } from './fleet-folder.js';
 import { HostError } from './host-error.js';
 import { isOfThisCluster } from './inspect.js';
-import { type Member, planHost, problemsOf, problemsOfFleet } from './plan.js';
+import { type Member, planHost, problemsOf, problemsOfFleet, whyGrowing } from './plan.js';
 import { openRelease, type Release } from './release.js';
 import { RemoteHost } from './remote-host.js';
 import { type AskPassword, type Login, Ssh } from './ssh.js';
@@ -207,6 +207,8 @@ function adviceOn(
   { start }: InstallOptions,
 ): readonly string[] {
   if (start === false) return ['Nothing was started. To start the hosts, run this again without --no-start.'];
+  const growth = whyGrowing(hosts.map(({ host }) => host.machine));
+  if (growth !== undefined) return [`Note that ${growth}`];
   const apply = `reknit apply --fleet${dir === 'fleet' ? '' : ` -f ${file}`}`;
   const how =
     settings.fleet?.remoteCommands === true

@@ -7,6 +7,7 @@ import { findShift } from '../cluster/databases/assign-names.js';
 import { listedNames } from '../cluster/databases/instance-names.js';
 import { hostCommand } from '../cluster/deploy/fixed-settings.js';
 import { graveRemovals, whyNotStartedFrom } from '../cluster/deploy/removals.js';
+import { whyUnfinished } from '../cluster/deployment/growth-record.js';
 import { formatElapsed } from '../common/format.js';
 import { hostsInText } from '../hosts/request.js';
 import { type PortUse, portUsesIn } from '../machines/port-uses.js';
@@ -228,9 +229,16 @@ function whyShifted({ folder, machines }: Situation, { facts }: InspectedMachine
   return present.ok && next.ok ? findShift(listedNames(next.file), listedNames(present.file))?.message : undefined;
 }
 
+export const whyGrowing = (machines: readonly InspectedMachine[]): string | undefined =>
+  machines.map(({ facts }) => whyUnfinished(facts.growth)?.join('; ')).find(Boolean);
+
 /** The problems that concern no single host. */
 export function problemsOfFleet(situation: Situation): readonly string[] {
   const { folder, machines, members, start } = situation;
+  const growth = whyGrowing(machines);
+  // A stopped host may be what the growth waits for, so a run that only starts hosts goes ahead.
+  const changes = ({ restarts, yaml }: HostPlan): boolean => restarts || yaml !== undefined;
+  if (growth !== undefined && machines.some((machine) => changes(planHost(situation, machine)))) return [growth];
   const removed = Object.entries(folder.settings.fleet!.hosts).find((host) =>
     machines.some(({ facts }) => facts.isActive && facts.removedHosts?.includes(host.join(' '))),
   )?.[0];

@@ -158,6 +158,7 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
     for (const problem of [
       /web listens only on the loopback/,
       /REDIS_PASSWORD/,
+      /its programs inherit MARK, which/,
       /the backup of db goes to \/srv\/shop\/backups\/db, which a does not share with b, c/,
       /b: \/srv\/shop\/var\/db is not empty/,
       /a: it cannot reach c at 10.0.0.3:8010/,
@@ -174,6 +175,7 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
         .replace(/^ {2}(worker|web):\n/gm, '$&    envFile: /srv/shop/broker.env\n')
         .replace(/^ {2}web:\n/m, '$&    instances: 2\n    whenCutOff: run\n'),
     );
+    await asOwner('echo MARK=of-the-fleet >> broker.env');
     await site.type(PREPARE);
     expect(await site.type('ssh c stat -c "\'%U %a\'" /srv/shop/broker.env')).toBe('guest 640\n');
     await untilWritten();
@@ -227,7 +229,7 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
   step('a second run changes nothing, and the former deployment cannot disturb the fleet', async () => {
     const pids = async (): Promise<unknown> => (await statusOn('a')).instances.map(({ name, pid }) => [name, pid]);
     const before = await pids();
-    expect(await site.type(GROW)).toContain('Nothing to do');
+    expect(await site.type(GROW)).toContain('the fleet runs what fleet/reknit.yaml declares');
     expect(await site.type(`! ${PREPARE}`)).toContain('reknit apply --fleet');
     expect(await asOwner(`cp reknit.yaml.before-growing reknit.yaml; ! ${UP}`)).toContain('a fleet has taken over');
     await asOwner('rm reknit.yaml; reknit down');
@@ -328,7 +330,8 @@ describe.skipIf(!canHaveMachines())('databases that the fleet has restored in pl
     await site.type('ssh a chown -R guest: /srv/shop');
     await asOwner('umask 077; printf "%s_PASSWORD=a-long-password\\n" POSTGRES REPLICATION REDIS > shop.env');
     await asOwner(`${UP} && ${write('alone')} && ${BACK_UP}`);
-    await site.type(`reknit init --remote-commands --hosts a=10.0.0.1; reknit install; ${PREPARE}; ${GROW}`);
+    await site.type(`reknit init --remote-commands --hosts a=10.0.0.1; reknit install; ${PREPARE} --confirm MARK`);
+    await site.type(`${GROW.trim()} --confirm MARK`);
     await inFleet(`${write('grown')} && ${BACK_UP} && ${RESTORE} && ${write('restored')}`);
 
     const advice = await site.type(UNDO);

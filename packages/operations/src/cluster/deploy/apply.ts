@@ -20,6 +20,7 @@ import { withRecordedNames } from '../databases/instance-names.js';
 import { requireStayingPrimaries } from '../databases/leaving-instances.js';
 import { type Deployment, deploymentIn, directoryRunning, namedDirectory, nearestDirectory } from '../deployment/deployment.js';
 import { type ClusterChoice, clusterIn, findCluster } from '../deployment/find-cluster.js';
+import { refuseDuringTakeover } from '../deployment/growth-record.js';
 import { hasCluster, withStore } from '../deployment/layout.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from '../fleet/fleet-host.js';
 import { requireStayingFiles } from '../fleet/staying-files.js';
@@ -96,6 +97,7 @@ async function refuseUnsafe(settings: ReadSettings, hosts: Hosts, host: FleetHos
 
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {
   const { read, deployment, host } = await readDeployedFile(file, options);
+  if (host !== undefined && options.dryRun !== true) refuseDuringTakeover(deployment.dataDir);
   if (host === undefined && options.fleet) throw invalidError(say('command.no-fleet'), 'leave --fleet out');
   if (host === undefined && read.components.length === 0 && read.cluster === undefined && !hasCluster(deployment.layout))
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');

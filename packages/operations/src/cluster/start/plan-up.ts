@@ -5,7 +5,7 @@ import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components
 import { invalidError } from '../../common/operation-error.js';
 import { GROW } from '../deploy/fixed-settings.js';
 import { DATA_DEFAULT } from '../deployment/deployment.js';
-import { refuseGrown } from '../deployment/grown-mark.js';
+import { refuseGrown } from '../deployment/growth-record.js';
 import {
   type HostAddress,
   hasCluster,

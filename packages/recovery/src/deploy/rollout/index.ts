@@ -43,3 +43,4 @@ export {
 } from './record.js';
 export { isRollback, pinned } from './releases.js';
 export { pauseOf } from './traffic.js';
+export { Steadiness, type Unsteady } from './steadiness.js';

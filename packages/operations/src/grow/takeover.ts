@@ -1,0 +1,242 @@
+// The part of `reknit grow` that runs on the growing machine: all that lies between the stop of its own deployment and the moment at which
+// one side serves again. It outlives the operator's connection, and the fleet's unit continues it after a reboot. Its caller holds
+// `LOCKS.takeover`, so only one run writes the record.
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseJson } from '@reknit/base';
+import { isUnderWay } from '@reknit/host/agent';
+import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
+import { componentOf, VERIFICATION_DEFAULTS } from '@reknit/recovery';
+import { Steadiness } from '@reknit/recovery/rollout';
+import { replaceNodeFile } from '@reknit/runtime/node';
+import * as v from 'valibot';
+import { applyReadFile, type ChangeOptions, type ChangeResult, readDeployedFile } from '../cluster/deploy/apply.js';
+import { componentsIn, hostsFor } from '../cluster/deploy/changed-hosts.js';
+import { failureOfChange } from '../cluster/deploy/rollout-client.js';
+import { deploymentIn } from '../cluster/deployment/deployment.js';
+import {
+  GROWTH_RECORD,
+  type GrowthRecord,
+  growthRecordIn,
+  isLedByMachine,
+  readGrowthRecord,
+} from '../cluster/deployment/growth-record.js';
+import { describeProblems } from '../cluster/start/settings.js';
+import { textOf } from '../common/files.js';
+import { invalidError, OperationError, reasonOf } from '../common/operation-error.js';
+import type { OnStep } from '../common/progress.js';
+import { sleep, uptimeMs } from '../common/sleep.js';
+import { withDeclarationOf, YAML } from '../install/fleet-folder.js';
+import { stagedName } from '../install/remote-host.js';
+import { failureOf } from '../install/ssh.js';
+import { databasesOf, withoutReplicas, withoutSoaks } from './declaration.js';
+import { withoutComponents } from './fleet.js';
+import { localShell } from './local-shell.js';
+import { type FleetView, nextStep, type Step } from './next-step.js';
+import { roleFileIn, SingleMachine } from './single-machine.js';
+
+/** Replaces the record, or removes it, if that still has the stage which the operator's command has seen. */
+const ORDER = v.object({ from: v.optional(GROWTH_RECORD.entries.stage), record: v.optional(GROWTH_RECORD) });
+type Order = v.InferOutput<typeof ORDER>;
+
+export interface TakeoverOptions {
+  /** Runs a rollout of the fleet, and shows it. */
+  readonly rollOut: (host: string, change: (options: ChangeOptions) => Promise<ChangeResult>) => Promise<ChangeResult>;
+  readonly onStep: OnStep;
+}
+
+const LOOK_EVERY_MS = 500;
+const RETRY_AFTER_MS = 3000;
+/** An agent or a controller that is replaced just then fails one attempt. */
+const ATTEMPTS_MAX = 3;
+
+/** @param order the JSON of an `Order`, or nothing to go on with the record @throws OperationError */
+export async function runTakeover(dataDir: string, order: string, options: TakeoverOptions): Promise<void> {
+  if (order !== '') await obey(dataDir, v.parse(ORDER, parseJson(order)));
+  const record = readGrowthRecord(dataDir);
+  if (record !== undefined && isLedByMachine(record.stage))
+    await new Takeover(dataDir, record, await openMachine(record), options).run();
+}
+
+const openMachine = ({ host, path, dataDir }: GrowthRecord): Promise<SingleMachine> =>
+  SingleMachine.open({ name: host, shell: localShell(host) }, path, dataDir);
+
+async function obey(dataDir: string, { from, record }: Order): Promise<void> {
+  if (readGrowthRecord(dataDir)?.stage !== from)
+    throw new OperationError('another  reknit grow  has come first', 'run this again');
+  if (record === undefined) return rmSync(growthRecordIn(dataDir), { force: true });
+  const single = await openMachine(record);
+  if (record.stage !== 'taking-over') {
+    if (single.isRetired) await single.mark(record.stage === 'grown' ? '' : record.command);
+    return save(dataDir, record);
+  }
+  if (single.origin.text !== record.originText)
+    throw new OperationError(`${record.path} has changed since it was checked`, 'run this again');
+  const launch = await single.readLaunch();
+  if (launch === undefined && !single.isRetired)
+    throw new OperationError(`the agent of ${record.path} does not run, so a failure could not be undone`, single.howToStart);
+  save(dataDir, { ...record, launch });
+}
+
+const save = (dataDir: string, record: GrowthRecord): void => replaceNodeFile(growthRecordIn(dataDir), JSON.stringify(record));
+
+function parsed({ text, configDir }: GrowthRecord): ReknitFile {
+  const read = parseReknitFile(text, configDir);
+  if (read.ok) return read.file;
+  throw invalidError(describeProblems('the recorded file', read.problems), 'go back with  reknit grow --undo');
+}
+
+const longestSoakIn = ({ components }: ReknitFile): number =>
+  Math.max(...components.map(({ policy }) => policy.soakMs ?? VERIFICATION_DEFAULTS.soakMs));
+
+/** What others start runs on with either side. */
+const isStartedHere = ({ observe, policy }: ReknitFile['components'][number]): boolean =>
+  (observe ?? policy.isOwned) === undefined;
+
+class Takeover {
+  readonly #dataDir: string;
+  readonly #options: TakeoverOptions;
+  readonly #grown: ReknitFile;
+  readonly #steadiness: Steadiness;
+  #record: GrowthRecord;
+  #single: SingleMachine;
+  #isStopped = false;
+  #attempts = 0;
+  #failure: string | undefined;
+  #lastWait: string | undefined;
+  /** What the fleet has been doing, and since when. */
+  #phase: { readonly name: string; readonly since: number } | undefined;
+
+  constructor(dataDir: string, record: GrowthRecord, single: SingleMachine, options: TakeoverOptions) {
+    this.#dataDir = dataDir;
+    this.#record = record;
+    this.#single = single;
+    this.#options = options;
+    this.#grown = parsed(record);
+    this.#steadiness = new Steadiness(longestSoakIn(this.#grown));
+  }
+
+  async run(): Promise<void> {
+    while (isLedByMachine(this.#record.stage)) {
+      const found = await this.#look().catch(reasonOf);
+      const fleet = typeof found === 'string' ? undefined : found;
+      const name = `${fleet?.isChanging} ${fleet?.hasComponents} ${fleet?.absentHosts}`;
+      if (this.#phase?.name !== name) this.#phase = { name, since: uptimeMs() };
+      const waitedMs = uptimeMs() - this.#phase.since - longestSoakIn(this.#grown);
+      const seen = { isRetired: this.#single.isRetired, isStopped: this.#isStopped, failure: this.#failure, fleet, waitedMs };
+      const step = nextStep(this.#record, seen);
+      await this.#take(step.kind === 'wait' && fleet === undefined ? { ...step, reason: `${step.reason} (${found})` } : step);
+    }
+  }
+
+  async #look(): Promise<FleetView> {
+    const { shares, subjects, behind } = await hostsFor(deploymentIn(this.#dataDir), { fleet: true }).ask({ kind: 'read' });
+    const components = componentsIn(shares);
+    const own = components.filter(isStartedHere);
+    const names = this.#grown.components.filter(isStartedHere).map(({ name }) => name);
+    return {
+      hasComponents: components.length > 0,
+      isChanging: isUnderWay(deploymentIn(this.#dataDir).config.rollout),
+      hasProcesses: subjects.some(({ subject, process }) => process !== undefined && names.includes(componentOf(subject))),
+      absentHosts: behind.map(({ host }) => host),
+      unsteady: this.#steadiness.look(own, subjects, uptimeMs()),
+    };
+  }
+
+  async #take(step: Step): Promise<void> {
+    switch (step.kind) {
+      case 'wait':
+        return await this.#wait(step.reason, LOOK_EVERY_MS);
+      case 'record':
+        return this.#note(step.change);
+      case 'retire':
+        return await this.#retire();
+      case 'deploy':
+        return await this.#deploy();
+      case 'empty':
+        return await this.#empty();
+      case 'reinstate':
+        return await this.#reinstate();
+      case 'start':
+        return await this.#start();
+      case 'end':
+        return;
+    }
+  }
+
+  async #wait(reason: string, ms: number): Promise<void> {
+    if (reason !== this.#lastWait) this.#options.onStep('begun', reason);
+    this.#lastWait = reason;
+    await sleep(ms);
+  }
+
+  #note(change: Extract<Step, { readonly kind: 'record' }>['change']): void {
+    // The variables of the launch may be secret, so they stay no longer than they are needed.
+    this.#record = { ...this.#record, ...change, ...(!isLedByMachine(change.stage) && { launch: undefined }) };
+    save(this.#dataDir, this.#record);
+    if (change.stage === 'going-back') this.#options.onStep('note', `The takeover has failed (${change.failure}). Going back.`);
+  }
+
+  async #retire(): Promise<void> {
+    this.#options.onStep('done', `stopping the deployment on ${this.#record.host}, and starting it in the fleet`);
+    this.#failure = await this.#single.retire(this.#record.command).then(() => undefined, reasonOf);
+    this.#isStopped = this.#failure === undefined;
+    this.#single = await openMachine(this.#record);
+  }
+
+  /** What the fleet runs afterwards decides, and not this outcome: a rollout that has lost a host fails, although it serves. */
+  async #deploy(): Promise<void> {
+    const text = withoutSoaks(this.#grown, withoutReplicas(this.#single.origin, this.#record.text));
+    try {
+      const result = await this.#apply(withDeclarationOf(text, this.#installedText));
+      this.#failure = failureOfChange({ kind: 'apply' }, { ...result, behind: [] });
+    } catch (error) {
+      if (++this.#attempts >= ATTEMPTS_MAX) this.#failure = reasonOf(error);
+      else await this.#wait(`trying again, because ${reasonOf(error)}`, RETRY_AFTER_MS);
+    }
+  }
+
+  async #empty(): Promise<void> {
+    const confirm = this.#grown.components.map(({ name }) => name);
+    const why = await this.#apply(withoutComponents(this.#installedText), confirm).then(
+      (result) => failureOfChange({ kind: 'apply' }, { ...result, behind: [] }),
+      reasonOf,
+    );
+    if (why !== undefined) await this.#wait(`the fleet has not stopped its components yet: ${why}`, RETRY_AFTER_MS);
+  }
+
+  get #installedText(): string {
+    return readReknitText(join(this.#record.configDir, YAML));
+  }
+
+  async #apply(text: string, confirm: readonly string[] = []): Promise<ChangeResult> {
+    const file = join(this.#record.configDir, stagedName());
+    replaceNodeFile(file, text);
+    try {
+      const { read, deployment } = await readDeployedFile(file, { data: this.#dataDir, fleet: true });
+      return await this.#options.rollOut(this.#record.host, (options) =>
+        applyReadFile(read, deployment, { ...options, confirm }),
+      );
+    } finally {
+      rmSync(file, { force: true });
+    }
+  }
+
+  /** The machine's records are from before the growth, so it is told which data the fleet has last had in each directory. */
+  async #reinstate(): Promise<void> {
+    for (const database of databasesOf(this.#single.origin)) {
+      const { dataset } = Object(parseJson(textOf(roleFileIn(this.#dataDir, database.name, this.#record.host))));
+      // A takeover may fail before the fleet has adopted the data.
+      if (typeof dataset === 'string') await this.#single.accept(database, dataset);
+    }
+    await this.#single.reinstate();
+    this.#single = await openMachine(this.#record);
+  }
+
+  async #start(): Promise<void> {
+    this.#options.onStep('begun', `starting ${this.#record.path} as it ran before`);
+    const ended = await this.#single.start(this.#record.launch!);
+    if (ended.code !== 0) this.#options.onStep('note', `it has not started: ${failureOf(ended)}`);
+    this.#note({ stage: 'given-back', isBack: ended.code === 0 });
+  }
+}
