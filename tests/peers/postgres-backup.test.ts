@@ -1,5 +1,5 @@
 // The backup of a real server through pgBackRest. Each test continues where the last one has ended. tests/release has the faults.
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
@@ -7,6 +7,7 @@ import { BackedUp, backupOf, failure, filesIn, KEY } from '../support/postgres-b
 import { ACCOUNT, call, eventually, PASSWORDS } from '../support/postgres-servers.js';
 
 const db = await BackedUp.use();
+const POSITION = 'select file_offset from pg_walfile_name_offset(pg_current_wal_insert_lsn())';
 
 beforeAll(async () => {
   db.declare();
@@ -80,6 +81,53 @@ test('a wrong or missing key is refused, and the archive keeps the one that work
   writeFileSync(keyFile!, KEY);
   db.declare({ keyFile });
   await db.expectStored();
+});
+
+test('tablespaces are restored beside the original ones, also those that were created or dropped after the backup', async () => {
+  const { primary, other, spare } = db;
+  const create = async (name: string): Promise<string> => {
+    const directory = primary.makeDirectory(`tablespace ${name}`);
+    await primary.sql(`create tablespace ${name} location '${directory}'`);
+    await primary.sql(`create table in_${name} tablespace ${name} as select '${name}' as note`);
+    return directory;
+  };
+  await other.stop();
+  const early = await create('early');
+  await create('dropped');
+  await db.backUp();
+  // The record of this one begins near the end of a segment, and ends in the next.
+  await db.fillSegment();
+  const late = primary.makeDirectory(`tablespace ${'l'.repeat(200)}`);
+  for (let left = 2 ** 20; left > 200; left = 2 ** 20 - Number(await primary.sql(POSITION)))
+    await primary.sql(`select from pg_logical_emit_message(false, 'p', repeat('x', ${Math.floor(left / 4)}))`);
+  await primary.sql(`create tablespace late location '${late}'`);
+  for (const statement of ['alter table t set tablespace late', 'drop table in_dropped', 'drop tablespace dropped'])
+    await primary.sql(statement);
+  const { rows } = await db.write();
+  await db.expectStored();
+  await primary.sql('checkpoint');
+  const originals = () => [early, late].flatMap((each) => filesIn(each)).map((path) => [path, statSync(path).mtimeMs]);
+  const before = originals();
+  await db.verify();
+  expect(await db.rowsAt(undefined)).toBe(rows);
+  expect(originals()).toEqual(before);
+
+  for (const _ of ['from the original', 'from restored data']) {
+    expect(await db.restoreInPlace(undefined)).toBe(rows);
+    expect(await primary.sql('table in_early')).toEqual(['early']);
+    await db.backUp('full');
+    await db.verify();
+    await db.expectStored();
+  }
+  await db.backup.discard('replaced', call);
+  await spare.resync(primary, 'clone');
+  await spare.catchUp(primary);
+  expect(await spare.sql('table in_early')).toEqual(['early']);
+  const placed = filesIn(db.directory, /reknit-tablespaces-\w+\/\d+$/);
+  const linked = [primary, spare].flatMap(({ data }) => filesIn(join(data, 'pg_tblspc'), /^\d+$/));
+  expect(linked.map((link) => realpathSync(link)).sort()).toEqual(placed);
+  expect(placed).toHaveLength(4);
+  expect(originals().map(([path]) => path)).toEqual(before.map(([path]) => path));
 });
 
 test.each([

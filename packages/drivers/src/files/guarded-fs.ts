@@ -113,9 +113,12 @@ async function rm(path: string, { force = false, recursive = false }: Removal = 
 
 /** Node's own recursion goes by names, so it would enter a link that takes the place of a directory meanwhile. */
 async function removeEntry(entry: string): Promise<void> {
-  if (!(await fs.promises.lstat(entry)).isDirectory()) return fs.promises.unlink(entry);
+  const stats = await fs.promises.lstat(entry);
+  if (!stats.isDirectory()) return fs.promises.unlink(entry);
   const directory = await fs.promises.open(entry, fs.constants.O_DIRECTORY | O_NOFOLLOW);
   try {
+    // Only root can empty a read-only directory, such as the pg_tblspc of an interrupted restore.
+    if ((stats.mode & fs.constants.S_IWUSR) === 0 && stats.uid === process.geteuid?.()) await directory.chmod(0o700);
     const pinned = `/proc/self/fd/${directory.fd}`;
     for (const name of await fs.promises.readdir(pinned))
       await removeEntry(join(pinned, name)).catch((error) => (hasCode(error, 'ENOENT') ? undefined : Promise.reject(error)));

@@ -34,7 +34,6 @@ import type { PostgresSettings } from './fields.js';
 import { checkHeldJobs } from './held-jobs.js';
 import { initialize } from './initialize.js';
 import { Inspector } from './inspector.js';
-import { removeTree } from './layout.js';
 import { LocalServer } from './local-server.js';
 import { Observer } from './observer.js';
 import { acceptOutsideWrites } from './outside-writes.js';
@@ -47,7 +46,7 @@ import { Site } from './site.js';
 import { keepSlotsFor } from './slots.js';
 import { Standby } from './standby.js';
 import { SynchronousSet } from './synchronous.js';
-import { checkTablespaces } from './tablespaces.js';
+import { checkTablespaces, removeWithTablespaces } from './tablespaces.js';
 import { UnloggedTables } from './unlogged.js';
 import { UserSlots } from './user-slots.js';
 import { WriteCheck } from './verify-write.js';
@@ -218,7 +217,7 @@ export class PostgresDriver implements DatabaseDriver<PostgresSettings> {
       await keepSlotsFor(server, [], call);
       await dropSupersededSlots(site, server, call);
     }
-    for (const aside of site.layout.asides()) await removeTree(aside);
+    for (const aside of site.layout.asides()) await removeWithTablespaces(site.layout, aside);
     await discardOldWal(site.layout);
   }
 

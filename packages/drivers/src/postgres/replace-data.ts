@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import { noteManaged, readControl, renewIncarnation, rewindMark } from './data-directory.js';
 import { type Layout, removeTree, renameDurably, sizeText, spaceAt } from './layout.js';
+import { removeWithTablespaces } from './tablespaces.js';
 
 export interface Need {
   readonly bytes: number;
@@ -33,7 +34,7 @@ export async function removeData(layout: Layout): Promise<void> {
     layout.makeDirectory(aside);
     renameDurably(wal, join(aside, 'pg_wal'));
   }
-  await removeTree(staging);
+  await removeWithTablespaces(layout, staging);
 }
 
 /** @param build fills the empty directory, and syncs it */

@@ -1,5 +1,6 @@
 // Makes stopped data a copy of the primary's: by pg_rewind in place, or by pg_basebackup into a new directory.
-import { join } from 'node:path';
+import { randomBytes } from 'node:crypto';
+import { basename, join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { type Call, isClearedBy, type Peer } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
@@ -26,7 +27,15 @@ import { hasRoomFor, removeData, replaceData } from './replace-data.js';
 import { checkpointStatement } from './roles.js';
 import { runSingleUser } from './single-user.js';
 import type { Site } from './site.js';
-import { hasLinkedTablespace, requireUnusedPaths, sharesMachine, TABLESPACES, type Tablespace } from './tablespaces.js';
+import {
+  hasLinkedTablespace,
+  isPlaced,
+  placedTablespaces,
+  requireUnusedPaths,
+  sharesMachine,
+  TABLESPACES,
+  type Tablespace,
+} from './tablespaces.js';
 import {
   contains,
   deadEnds,
@@ -116,10 +125,18 @@ export async function clone(resync: Resync): Promise<'done' | 'keep'> {
   const { layout } = site;
   const source = await begin(resync);
   const tools = site.tools(call, source.major);
-  const { bytes } = await withRemote(site, from, { user: REPLICATION_USER, as: 'wal-sender', call }, async (session) => {
+  const { bytes, placed } = await withRemote(site, from, { user: REPLICATION_USER, as: 'wal-sender', call }, async (session) => {
     const limit = { signal: call.signal, withinMs: MEASURE_MS };
-    requireUnusedPaths(layout, await session.query<Tablespace>(TABLESPACES, limit));
-    return session.one<{ bytes: number }>('select sum(pg_database_size(oid))::float8 as bytes from pg_database', limit);
+    const tablespaces = await session.query<Tablespace>(TABLESPACES, limit);
+    requireUnusedPaths(
+      layout,
+      tablespaces.filter((each) => !isPlaced(each)),
+    );
+    const size = await session.one<{ bytes: number }>(
+      'select sum(pg_database_size(oid))::float8 as bytes from pg_database',
+      limit,
+    );
+    return { ...size, placed: tablespaces.filter(isPlaced) };
   });
   const need = {
     bytes: bytes * (1 + CLONE_MARGIN.share) + CLONE_MARGIN.segments * source.segmentBytes,
@@ -140,7 +157,9 @@ export async function clone(resync: Resync): Promise<'done' | 'keep'> {
   }
   const copy = async (staging: string): Promise<void> => {
     const args = ['-D', staging, '-d', loginAs(REPLICATION_USER, resync), ...options];
-    await withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...forWal], reportingTo(call)));
+    await withOwnTablespaces(layout, placed, (mappings) =>
+      withWalVolume(layout, (forWal) => tools.run('pg_basebackup', [...args, ...mappings, ...forWal], reportingTo(call))),
+    );
     if (datasetOf(staging) !== resync.dataset) throw new Error(`${from.name} has become another cluster`);
     requireCleared(layout, call);
     if (kept !== undefined) call.page?.(describeSetAside(kept));
@@ -148,6 +167,24 @@ export async function clone(resync: Resync): Promise<'done' | 'keep'> {
   await replaceData(layout, need, copy, kept);
   await settleWalVolume(layout);
   return 'done';
+}
+
+/** Gives a clone its own directory for the tablespaces that a restore has placed. @param copy gets the options of pg_basebackup */
+async function withOwnTablespaces(
+  layout: Layout,
+  placed: readonly Tablespace[],
+  copy: (mappings: readonly string[]) => Promise<void>,
+): Promise<void> {
+  if (placed.length === 0) return await copy([]);
+  const own = placedTablespaces(layout, randomBytes(4).toString('hex'));
+  const escaped = (path: string): string => path.replaceAll('=', '\\=');
+  layout.makeDirectory(own);
+  try {
+    await copy(placed.map(({ path }) => `--tablespace-mapping=${escaped(path)}=${escaped(join(own, basename(path)))}`));
+  } catch (error) {
+    await removeTree(own);
+    throw error;
+  }
 }
 
 export async function rewind(resync: Resync): Promise<'done' | 'needs-clone'> {

@@ -1,9 +1,10 @@
 // Tablespaces outside the data directory. All instances use the same path for one, so those on one machine share its files.
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { attempt } from '@reknit/base';
 import { guardedFs as fs, listDirectory } from '../files/guarded-fs.js';
 import { type Findings, type Inspected, listed } from './check.js';
 import { majorOf } from './data-directory.js';
-import type { Layout } from './layout.js';
+import { type Layout, OWN_SUFFIX, removeTree } from './layout.js';
 import type { Site } from './site.js';
 
 export interface Tablespace {
@@ -26,6 +27,25 @@ export function tablespaceDirectories(layout: Layout): readonly string[] {
 
 export const hasLinkedTablespace = (layout: Layout): boolean =>
   listDirectory(layout.inData('pg_tblspc')).some((name) => fs.lstatSync(layout.inData(`pg_tblspc/${name}`)).isSymbolicLink());
+
+const PLACED = `${OWN_SUFFIX}-tablespaces-`;
+
+/** Returns a directory beside the data for the tablespaces of a restore, or of a clone of restored data. */
+export const placedTablespaces = ({ data }: Layout, name: string): string => `${data}${PLACED}${name}`;
+
+export const isPlaced = ({ path }: Tablespace): boolean => basename(dirname(path)).includes(PLACED);
+
+const placedFor = (layout: Layout, data: string): readonly string[] =>
+  listDirectory(join(data, 'pg_tblspc'))
+    .map((name) => dirname(attempt(() => fs.readlinkSync(join(data, 'pg_tblspc', name))) ?? ''))
+    .filter((path) => dirname(path) === dirname(layout.data) && path.startsWith(placedTablespaces(layout, '')));
+
+/** Removes data that are out of use, with the tablespaces that Reknit has placed for them. The user's directories stay. */
+export async function removeWithTablespaces(layout: Layout, data: string): Promise<void> {
+  const inUse = placedFor(layout, layout.data);
+  for (const directory of placedFor(layout, data)) if (!inUse.includes(directory)) await removeTree(directory);
+  await removeTree(data);
+}
 
 export const sharesMachine = ({ instance: { self, peers } }: Site): boolean =>
   peers.some(({ name, address }) => name !== self.name && (address === self.address || /^(127\.|::1$|localhost$)/.test(address)));

@@ -22,7 +22,7 @@ const leaving = (layout: Layout): string => join(volumeOf(layout), 'reknit-leavi
 const targetOf = (link: string): string | undefined => attempt(() => fs.readlinkSync(link));
 const realPathOf = (path: string): string | undefined => attempt(() => fs.realpathSync(path));
 
-function setLink({ link, target }: Record<'link' | 'target', string>): void {
+export function setLink({ link, target }: Record<'link' | 'target', string>): void {
   if (targetOf(link) === target) return;
   fs.rmSync(`${link}.tmp`, { force: true });
   fs.symlinkSync(target, `${link}.tmp`);

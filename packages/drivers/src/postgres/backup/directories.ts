@@ -1,7 +1,7 @@
 // The directories of trials and restores, and the exchange of an instance's data for restored ones.
 import { dirname, join } from 'node:path';
 import { attempt } from '@reknit/base';
-import { type Call, originOf } from '@reknit/recovery';
+import { type Call, generationOf, originOf } from '@reknit/recovery';
 import { measureTrees } from '../../files/disk.js';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
 import { HOME_FILE, homeOf } from '../../kinds/backup-histories.js';
@@ -10,9 +10,11 @@ import { savedDirectory } from '../archive/queue.js';
 import { datasetOf, noteManaged, refuseMountPoint, renewIncarnation, rewindMark } from '../data-directory.js';
 import { type Layout, OWN_SUFFIX, removeTree, renameDurably } from '../layout.js';
 import type { Site } from '../site.js';
+import { removeWithTablespaces } from '../tablespaces.js';
 import { discardOldWal, moveWalToVolume, settleWalVolume } from '../wal-volume.js';
 import { forgetArchive } from './archive-command.js';
 import { keepConfiguration } from './keep-configuration.js';
+import { moveTablespacesOut } from './restored-tablespaces.js';
 
 export const DOWNLOAD_PREFIX = 'stored-wal-';
 
@@ -63,6 +65,7 @@ export async function installRestored(site: Site, dataset: string, call: Call): 
   await keepConfiguration(site, found);
   if (found !== restored) await fetchFromScratch(site, call);
   await moveWalToVolume(layout, restored);
+  moveTablespacesOut(layout, restored, generationOf(dataset));
   await setAside(site);
   noteManaged(layout, originOf(dataset));
   layout.write(join(restored, HOME_FILE), homeOf(restored));
@@ -92,10 +95,10 @@ async function discardScratch(layout: Layout): Promise<void> {
     .filter((name) => name.startsWith(DOWNLOAD_PREFIX) && !name.startsWith(`${DOWNLOAD_PREFIX}${process.pid}-`));
   const copies = ['trial', 'restored'].flatMap((name) => [beside(layout, name), inScratch(layout, name)]);
   for (const path of [...copies, ...downloads.map((name) => join(layout.own, name))])
-    if (fs.existsSync(path)) await removeTree(path);
+    if (fs.existsSync(path)) await removeWithTablespaces(layout, path);
 }
 
 async function discardReplaced(layout: Layout): Promise<void> {
-  for (const aside of [...layout.asides('replaced'), inScratch(layout, OUTGOING)]) await removeTree(aside);
+  for (const aside of [...layout.asides('replaced'), inScratch(layout, OUTGOING)]) await removeWithTablespaces(layout, aside);
   await discardOldWal(layout, 'replaced');
 }

@@ -6,7 +6,6 @@ import { shortage, USE_SCRATCH } from '../../kinds/scratch-disk.js';
 import { readSettings, settingsText } from '../config-file.js';
 import { inheritable } from '../configuration.js';
 import { GENERATION_FILE, readControl } from '../data-directory.js';
-import { hasLinkedTablespace } from '../tablespaces.js';
 import { historyFile, lsnText, parseLineage, segmentStart, tipOf, withNextMark } from '../timelines.js';
 import { type BaseBackup, type Chain, roomFor } from './chains.js';
 import { type WalFetcher, withWalFetcher } from './fetch-wal.js';
@@ -14,8 +13,10 @@ import { lastCommitBefore } from './last-commit.js';
 import { copyFiles, type PlaceJob } from './pgbackrest.js';
 import { stanzaOf } from './place.js';
 import type { Repository } from './repository.js';
+import { addTablespace, restoreWithTablespaces, withFixedTablespaces } from './restored-tablespaces.js';
 import { whileRoomLasts } from './room.js';
 import { type RestoredFiles, type Scratch, withScratchServer } from './scratch-server.js';
+import { emptyPathAt, failedCreation } from './tablespace-record.js';
 import { reserveNextTimeline } from './timeline-numbers.js';
 
 const SEGMENT_LIST = 'reknit-segments';
@@ -42,11 +43,6 @@ const BY_PURPOSE = {
 export async function recover(job: PlaceJob, plan: Plan, work: (scratch: Scratch) => Promise<void>): Promise<void> {
   const { repository, chain, backup, data, purpose } = plan;
   const { segmentBytes } = repository;
-  if (hasLinkedTablespace(job.site.layout))
-    throw new BackupError(
-      'bad-setting',
-      `${purpose} would write into the tablespaces of the database: move their tables to pg_default, and drop them`,
-    );
   const binaries = job.site.tools(job.call, repository.major).directory;
   const lack = shortage(data, roomFor(chain, backup, segmentBytes));
   const orScratch = purpose === 'a test restore' ? `, or ${USE_SCRATCH}` : '';
@@ -75,9 +71,11 @@ async function stopSettings(job: PlaceJob, plan: Plan): Promise<Readonly<Record<
 
 async function restoreFiles(job: PlaceJob, { repository, backup, data }: Plan): Promise<void> {
   const { layout } = job.site;
-  const words = ['restore', `--stanza=${stanzaOf(repository.origin)}`, `--pg1-path=${data}`, `--set=${backup.id}`];
   // Reknit replaces the settings of the recovery, so pgBackRest need not judge the latest timeline.
-  await copyFiles(job, `restoring the backup ${backup.id}`, [...words, '--target-timeline=current']).catch((error: unknown) => {
+  const words = ['restore', `--stanza=${stanzaOf(repository.origin)}`, `--set=${backup.id}`, '--target-timeline=current'];
+  await restoreWithTablespaces(layout, data, ({ main, tablespaces }) =>
+    copyFiles(job, `restoring the backup ${backup.id}`, [...words, `--pg1-path=${main}`, `--tablespace-map-all=${tablespaces}`]),
+  ).catch((error: unknown) => {
     const isFull = error instanceof BackupError && error.fault === 'storage-full';
     throw isFull ? new BackupError('scratch-full', `the disk of ${data} is full: free some space`) : error;
   });
@@ -106,7 +104,9 @@ async function replay(
   );
   site.layout.write(join(wal, historyFile(number)), history);
   if (isInPlace) reserveNextTimeline(site, wal, number);
-  site.layout.write(join(data, SEGMENT_LIST), `${segments.join('\n')}\n`);
+  const toFetch = new Set(segments);
+  const writeList = (): void => site.layout.write(join(data, SEGMENT_LIST), `${[...toFetch].join('\n')}\n`);
+  writeList();
   const settings = {
     ...BY_PURPOSE[purpose],
     // PostgreSQL would take an abandoned timeline's segment for a missing one, and any code below 126 for the end of the WAL.
@@ -118,7 +118,18 @@ async function replay(
     const name = /restored log file "(\w{24})"/.exec(text)?.[1];
     if (name !== undefined) call.onProgress(`replaying WAL: segment ${segments.indexOf(name) + 1} of at most ${segments.length}`);
   };
-  await withScratchServer(scratch, { settings, env: fetcher.env, onOutput }, work);
+  const mend = async (log: string): Promise<boolean> => {
+    const offset = failedCreation(log);
+    const fetched = { directory: wal, lineage: chain.lineage, segmentBytes: repository.segmentBytes };
+    const created = offset === undefined ? undefined : await emptyPathAt(fetched, offset);
+    if (created === undefined) return false;
+    addTablespace(site.layout, data, created.oid);
+    // The server then reads the changed segments from its own pg_wal.
+    for (const name of created.segments) toFetch.delete(name);
+    writeList();
+    return true;
+  };
+  await withFixedTablespaces(data, () => withScratchServer(scratch, { settings, env: fetcher.env, onOutput, mend }, work));
   site.layout.remove(join(data, SEGMENT_LIST));
 }
 

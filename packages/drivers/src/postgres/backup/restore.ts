@@ -2,7 +2,7 @@
 import { join, relative } from 'node:path';
 import { BackupError } from '@reknit/backup/files';
 import { attempt, shellWord } from '@reknit/base';
-import { originOf, type Restored, type RestoreOrder, type RestoreOutlook, withGeneration } from '@reknit/recovery';
+import { generationOf, originOf, type Restored, type RestoreOrder, type RestoreOutlook, withGeneration } from '@reknit/recovery';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
 import { describeRoute } from '../../kinds/scratch-disk.js';
 import { isClosedTo, withAncestors } from '../../process/start-obstacle.js';
@@ -31,6 +31,7 @@ import { keepConfiguration, keepsConfiguration } from './keep-configuration.js';
 import { holdPgAgentJobs } from './pgagent.js';
 import type { PlaceJob } from './pgbackrest.js';
 import { type Plan, recover } from './recover.js';
+import { describeTablespaces } from './restored-tablespaces.js';
 import { DATABASES, type Database, listDatabases, runScript } from './scratch-client.js';
 import { originLimitOf, type Scratch } from './scratch-server.js';
 import type { Examined } from './stored-wal.js';
@@ -52,7 +53,8 @@ export async function restore(job: ServerJob, repository: Examined, order: Resto
   };
   if ('into' in target) return { ...(await restoreSideCopy(job, source, target.into, check)), warnings };
   const dataset = withGeneration(repository.origin, target.generation, target.history ?? job.place.history);
-  return { ...(await stage(job, source, { dataset, jobs: target.jobs }, check)), warnings };
+  const staged = await stage(job, source, { dataset, jobs: target.jobs }, check);
+  return { ...staged, warnings: [...warnings, ...(staged.warnings ?? [])] };
 }
 
 const FATE_OF_JOBS = {
@@ -187,7 +189,7 @@ async function stage(job: PlaceJob, source: Source, staging: Staging, check: Che
     writeGeneration(site.layout, data, dataset);
     const libraries = settingsForStart(site, data).get('shared_preload_libraries') ?? '';
     const heldJobs = areJobsHeld(site, data) ? describeHeld(site, data, { subscriptions, libraries }) : [];
-    return { time: source.time, dataset, heldJobs };
+    return { time: source.time, dataset, heldJobs, warnings: describeTablespaces(layout, data, generationOf(dataset)) };
   } catch (error) {
     await removeTree(data);
     throw error;

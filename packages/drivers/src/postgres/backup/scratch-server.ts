@@ -71,6 +71,8 @@ type Work = (scratch: Scratch) => Promise<void>;
 
 interface Recovery extends Pick<ProgramOptions, 'env' | 'onOutput'> {
   readonly settings: Readonly<Record<string, string>>;
+  /** It gets the log of a failed replay, and returns whether it has removed the cause. */
+  mend(log: string): Promise<boolean>;
 }
 
 /** Does the work on the promoted server, and then shuts it down cleanly. */
@@ -83,15 +85,21 @@ export async function withScratchServer(files: RestoredFiles, recovery: Recovery
   // The settings of an extension may hold a secret, so they stay off the command line.
   layout.write(alterSystem, settingsText(settingsOfDatabase(files)));
   for (let limits = await limitsOf(files); ;) {
+    const log = { text: '' };
     try {
-      await serve(files, { ...recovery, settings: { hba_file: access, ...limits, ...SETTINGS, ...recovery.settings } }, work);
+      await serve(
+        files,
+        { ...recovery, settings: { hba_file: access, ...limits, ...SETTINGS, ...recovery.settings } },
+        log,
+        work,
+      );
       break;
     } catch (error) {
       if (files.call.signal.aborted || !fs.existsSync(join(data, 'recovery.signal'))) throw error;
       // Replay notes in pg_control that the primary raised this limit, before it meets the transactions that need it.
       const used = Number(limits.max_prepared_transactions);
       limits = await limitsOf(files);
-      if (!(Number(limits.max_prepared_transactions) > used)) throw error;
+      if (!(Number(limits.max_prepared_transactions) > used || (await recovery.mend(log.text)))) throw error;
     }
   }
   layout.write(alterSystem, restored);
@@ -114,7 +122,12 @@ async function limitsOf(files: RestoredFiles): Promise<Readonly<Record<string, s
   return Object.fromEntries(Object.entries(OF_THE_CONTROL_FILE).map(([name, label]) => [name, field(label)]));
 }
 
-async function serve(scratch: RestoredFiles, { settings, ...options }: Recovery, work: Work): Promise<void> {
+async function serve(
+  scratch: RestoredFiles,
+  { settings, mend: _, ...options }: Recovery,
+  log: { text: string },
+  work: Work,
+): Promise<void> {
   const { data, binaries, call } = scratch;
   const server = cancellable(scratch);
   const words = [
@@ -123,9 +136,8 @@ async function serve(scratch: RestoredFiles, { settings, ...options }: Recovery,
     data,
     ...Object.entries(settings).map(([name, value]) => `--${name}=${value}`),
   ];
-  let log = '';
   const onOutput: Recovery['onOutput'] = (text, stream) => {
-    log = (log + text).slice(-LOG_CHARACTERS_MAX);
+    log.text = (log.text + text).slice(-LOG_CHARACTERS_MAX);
     options.onOutput?.(text, stream);
   };
   const exit = runProgram(server, words, { ...options, onOutput, stopSignal: 'QUIT', silenceMs: Number.POSITIVE_INFINITY });
@@ -135,7 +147,7 @@ async function serve(scratch: RestoredFiles, { settings, ...options }: Recovery,
   try {
     await until(() => hasExited || lock()[7]?.trim() === 'ready', { signal: call.signal, withinMs: Number.POSITIVE_INFINITY });
     if (hasExited || call.signal.aborted) throw failureOf(await exit);
-    await work({ ...scratch, log: () => log });
+    await work({ ...scratch, log: () => log.text });
     // The server's user sends the signal, because that user has written the pid.
     await runProgram(scratch, ['/bin/sh', '-c', 'kill -s INT "$0"', lock()[0]!]);
     if ((await exit).code !== 0) throw failureOf(await exit);
