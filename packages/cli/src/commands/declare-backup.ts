@@ -144,6 +144,7 @@ export function addBackup(program: ReknitCommand): void {
         'newPlace',
       ]),
     )
+    .option('--only-default', 'with --output, leave the sharded keyspaces out, instead of refusing')
     .option('--new-branch', 'start a new branch, because this cluster replaces the one that is backed up there')
     .option('--new-place', 'start a new backup in a destination that was emptied or replaced; check first that it is mounted');
   const list = addKeys(
@@ -208,5 +209,6 @@ export function addBackup(program: ReknitCommand): void {
   )
     .argument('<output>', 'the file to write')
     .option('--keyspace <shard>', 'a shard such as orders/7 instead of default; --revision is then one of that shard')
+    .addOption(new Option('--only-default', 'leave the sharded keyspaces out, instead of refusing').conflicts('keyspace'))
     .runs(async (output, options) => (await load()).extract(output, options));
 }

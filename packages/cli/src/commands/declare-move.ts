@@ -94,6 +94,7 @@ function addExport(program: ReknitCommand): void {
     command.optionsGroup('The target:').option('--to <list>', "the target's members: URL,…; start them later, from the snapshot"),
     'to-',
   )
+    .option('--only-default', 'leave the sharded keyspaces behind, instead of refusing')
     .addHelpText(
       'after',
       help(

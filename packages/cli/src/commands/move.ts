@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type MoveError, type MoveResult, moveCluster, type SwitchRequest } from '@reknit/backup';
 import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
-import { describeLeftOut } from '@reknit/operations/keyspaces';
+import { describeLeftOut, requireOnlyDefault } from '@reknit/operations/keyspaces';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
@@ -74,6 +74,8 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   const source = connect(sourceConnection);
   void untilStopped(() => 'run it again to continue').ended.then(() => stopping.abort());
   try {
+    if (direction === 'export' && flags.onlyDefault !== true)
+      await requireOnlyDefault(source, 'the target', 'copy their keys into default first');
     if (isNew && !directory.lock()) throw invalidError(`a move is running in ${directory.path}`, 'choose another --work-dir');
     const result = await moveCluster({
       replaceFile: replaceNodeFile,
@@ -83,8 +85,6 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
         return connection && { client: connect(connection), endpoints: connection.endpoints, user: connection.auth?.user };
       },
       async startTarget(file) {
-        const message = await describeLeftOut(source, 'the snapshot');
-        if (message !== undefined) output.show({ event: 'notice', message });
         output.show({ event: 'start-target', steps: await target.prepare(file) });
       },
       directory: directory.path,

@@ -26,6 +26,7 @@ export interface MoveFlags extends AccessFlags, Prefixed<'from'>, Prefixed<'to'>
   readonly to?: string;
   readonly endpoints?: string;
   readonly switchOver?: boolean;
+  readonly onlyDefault?: boolean;
   readonly quietFor?: number;
   readonly workDir?: string;
   readonly wait?: number;

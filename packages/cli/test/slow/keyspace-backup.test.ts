@@ -292,9 +292,8 @@ test('list, extract and prune cover the shards', async () => {
   expect((await onPlace('list')).text).toMatch(/keyspace orders: 3 shards, last written .*; 6 snapshots/);
 
   const file = join(directory, 'extracted.db');
-  const errors = vi.spyOn(console, 'error').mockImplementation(() => undefined);
-  await json('extract', file);
-  expect(errors).toHaveBeenCalledWith(expect.stringContaining('only the keyspace default, and not orders'));
+  expect(await onPlace('extract', file)).toMatchObject({ code: 2, text: expect.stringContaining('default, and not orders') });
+  await json('extract', file, '--only-default');
   const { revision } = (await client.keyspaces.describe('orders')).shards[1];
   expect(await json('extract', `${file}.1`, '--keyspace', 'orders/1')).toMatchObject({ revision });
   expect(revision).toBeGreaterThan(1);

@@ -5,6 +5,7 @@ import { missingKeyspaces } from '@reknit/operations/keyspaces';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { capture } from '../../../../tests/support/output.js';
+import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { openStorage, runClusterBackup } from '../../../backup/src/index.js';
 import { volatileMemory } from '../../../backup/src/place.js';
@@ -100,11 +101,15 @@ test('a declared keyspace that differs only in case is not among those that woul
   await expect(missing('Orders')).rejects.toThrow('Orders differs only in case from orders');
 });
 
-test('saving and restoring a snapshot say which keyspaces it lacks', async () => {
+test('a snapshot and an export are refused beside sharded keyspaces, and a restore says which keyspaces it lacks', async () => {
   const directory = scratchDirectory();
   const errors = vi.spyOn(console, 'error').mockImplementation(() => undefined);
-  await expectRun(`backup now --output ${directory}/a.db`, 0, /is saved as/);
-  expect(errors).toHaveBeenCalledWith('reknit: warning: the snapshot holds only the keyspace default, and not orders');
+  for (const command of [
+    `backup now --output ${directory}/a.db`,
+    `export --to 127.0.0.1:${(await freePorts(1))[0]} --work-dir ${directory}/move`,
+  ])
+    await expectRun(command, 2, /only the keyspace default, and not orders.*--only-default/s);
+  await expectRun(`backup now --output ${directory}/a.db --only-default`, 0, /is saved as/);
   const file = `${directory}/reknit.yaml`;
   writeFileSync(file, 'cluster: { nodes: 1, keyspaces: { orders: { shards: 2, replicas: 1 } } }');
   expect(await runProgram(['restore', `${directory}/a.db`, '-f', file, '--data', `${directory}/data`])).toBe(0);

@@ -23,7 +23,7 @@ import { type FoundCluster, findCluster } from '../cluster/deployment/find-clust
 import { connectTo } from '../cluster/store/connections.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
-import { warnOfLeftOut } from '../keyspaces/left-out.js';
+import { requireOnlyDefault } from '../keyspaces/left-out.js';
 import {
   type AccessFlags,
   choosePlace,
@@ -37,7 +37,7 @@ import {
   withPlaceMemory,
 } from './backup-place.js';
 import { type BackupListing, describeBackup } from './listing.js';
-import { forShard, warnOfStoredKeyspaces } from './stored-keyspaces.js';
+import { forShard, refuseStoredKeyspaces } from './stored-keyspaces.js';
 
 export interface BackupOptions extends AccessFlags {
   readonly endpoints?: string;
@@ -129,9 +129,11 @@ function refuseEtcd(error: unknown): never {
 /** Writes one plain snapshot, as etcdctl does. */
 export async function saveSnapshot(
   file: string,
-  { endpoints, onProgress }: BackupOptions,
+  { endpoints, onProgress, onlyDefault }: BackupOptions & { readonly onlyDefault?: boolean },
 ): Promise<{ readonly revision: number; readonly bytes: number }> {
   await using client = connectTo(findCluster(endpoints));
+  if (onlyDefault !== true)
+    await requireOnlyDefault(client, 'the snapshot', 'store all keyspaces with  --storage FOLDER  instead of  --output');
   async function* chunks(): AsyncIterable<Uint8Array> {
     let received = 0;
     for await (const chunk of client.snapshot()) {
@@ -146,7 +148,6 @@ export async function saveSnapshot(
       `check ${dirname(resolve(file))} and try again`,
     );
   });
-  await warnOfLeftOut(client, 'the snapshot');
   const snapshot = openSnapshotFile(file);
   snapshot.close();
   return { revision: snapshot.revision, bytes };
@@ -236,12 +237,12 @@ export async function pruneBackup(options: BackupOptions & PruneFlags): Promise<
 
 export async function extractSnapshot(
   file: string,
-  options: BackupOptions & TargetFlags & { readonly keyspace?: string },
+  options: BackupOptions & TargetFlags & { readonly keyspace?: string; readonly onlyDefault?: boolean },
 ): Promise<Materialized & { readonly place: string }> {
   const repository = await openExistingRepository(await findPlace(options), options);
   const { keyspace, onProgress } = options;
   const asked = { ...repository, ...targetOf(options), file, onProgress };
+  if (keyspace === undefined && options.onlyDefault !== true) await refuseStoredKeyspaces(asked);
   const made = await materialize(keyspace === undefined || keyspace === 'default' ? asked : await forShard(asked, keyspace));
-  if (keyspace === undefined) await warnOfStoredKeyspaces(asked, made.branch);
   return { ...made, place: repository.storage.place };
 }

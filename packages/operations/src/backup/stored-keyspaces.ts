@@ -3,6 +3,7 @@ import {
   BackupError,
   type Branch,
   findKeyspaces,
+  findNewest,
   isSameHistory,
   type MaterializeOptions,
   prefixOf,
@@ -12,7 +13,7 @@ import {
   withFixedListing,
 } from '@reknit/backup';
 import { invalidError } from '../common/operation-error.js';
-import { warnings } from '../common/progress.js';
+import { refuseLeftOut } from '../keyspaces/left-out.js';
 
 export interface ListedKeyspace {
   readonly name: string;
@@ -107,14 +108,13 @@ export async function forShard(asked: MaterializeOptions, name: string): Promise
   );
 }
 
-/** `default` can be extracted even if the list of the keyspaces is lost. */
-export async function warnOfStoredKeyspaces({ storage, to }: MaterializeOptions, branch: string): Promise<void> {
+/** A list of the keyspaces that is lost may have named some. @throws OperationError */
+export async function refuseStoredKeyspaces(asked: MaterializeOptions): Promise<void> {
+  const { storage, to } = asked;
+  const { branch } = await findNewest(asked);
   const stored = await findKeyspaces({ storage, branch, to }).catch(asValue);
   const names = stored instanceof BackupError ? ['the sharded keyspaces'] : stored.keyspaces.map(({ name }) => name);
-  if (names.length > 0)
-    warnings.publish(
-      `reknit: warning: the snapshot holds only the keyspace default, and not ${names.join(', ')}; see --keyspace`,
-    );
+  refuseLeftOut('the snapshot', names, 'name a shard with  --keyspace');
 }
 
 function asValue(error: unknown): BackupError {

@@ -10,7 +10,7 @@ export {
   describeKeyspace,
   listKeyspaces,
 } from './keyspaces.js';
-export { describeLeftOut } from './left-out.js';
+export { describeLeftOut, requireOnlyDefault } from './left-out.js';
 export { noSurvivor, type RecoverOptions, recoverKeyspace } from './recover.js';
 export type { RecoveryPlan } from './recovery-plan.js';
 export { describeMissingDomains, describeMissingReplicas } from './warnings.js';
