@@ -108,7 +108,8 @@ it('a trial that wrote to the backup while the original was stopped does not pas
   await runAndBackUp('trial');
   const [, own = 'none'] = /--branch (\S+) .*\(this cluster\)/.exec(restore('original').errors) ?? [];
   expect(restore('original', '--branch', own).code).toBe(0);
-  expect(restore('empty', '--json').output).toContain(`restore again with --branch ${own}`);
+  expect(restore('empty').errors).toMatch(new RegExp(`--branch ${own} .*the one that it has replaced`));
+  expect(restore('empty', '--branch', own).code).toBe(0);
 });
 
 /** It is loaded into the command, and ends it before its rename with the number KILL_AT. */

@@ -32,7 +32,6 @@ export { type Pruned, type PruneOptions, prune, removeBranch } from './prune.js'
 export { mapInBatches } from './read-files.js';
 export { readEarlierFiles } from './restore/earlier-files.js';
 export {
-  doubtAboutHistory,
   findNewest,
   isMarkCompared,
   type Materialized,
@@ -40,6 +39,7 @@ export {
   markVerified,
   materialize,
   openBackup,
+  refuseDoubtfulHistory,
 } from './restore/materialize.js';
 export { demandRoom, explainLocal } from './scratch-file.js';
 export { openStorage, type StorageSettings } from './storage/open-storage.js';

@@ -180,23 +180,29 @@ export async function findNewest(
   return { branch: branch.name, revision: branch.lastRevision };
 }
 
-/** Without the replaced data, nothing tells a trial that ran while its original was stopped from a real successor. */
-export async function doubtAboutHistory(
-  { storage, signal, replaces, branch }: Choice,
-  taken: string,
-): Promise<string | undefined> {
-  if (branch !== undefined) return undefined;
-  const { branches } = await readCatalogue(storage, signal);
-  const chosen = branches.find(({ name }) => name === taken);
-  if (chosen === undefined || replaces?.includes(chosen.origin?.store ?? '')) return undefined;
+/** Without the replaced data, nothing tells a trial that ran while its original was stopped from a real successor. @throws BackupError */
+export async function refuseDoubtfulHistory(options: Choice): Promise<void> {
+  const { storage, signal, replaces, branch } = options;
+  if (branch !== undefined) return;
+  const catalogue = await readCatalogue(storage, signal);
+  const { branches } = catalogue;
+  const chosen = chooseBases(catalogue, options).branch;
+  if (replaces?.includes(chosen.origin?.store ?? '')) return;
+  // A cluster keeps the id of its history through an unsafe recovery, and a restored one gets another.
+  const isBeforeRecovery = ({ history }: Branch): boolean => history !== undefined && history.id === chosen.history?.id;
   const earlier = branches
     .slice(branches.indexOf(chosen))
-    .find((each) => each.snapshots.length > 0 && !isSameHistory(each, chosen));
-  return (
-    earlier &&
-    `These are the data of a cluster that replaced another in ${storage.place}. If that was only a rehearsal, restore again with --branch ${earlier.name}, which ends at ${formatTime(earlier.lastTime)}.`
-  );
+    .find((each) => each.snapshots.length > 0 && !isSameHistory(each, chosen) && !isBeforeRecovery(each));
+  if (earlier !== undefined)
+    throw new BackupError(
+      'other-cluster',
+      `One cluster has replaced another in ${storage.place}, after a real restore or a rehearsal. Choose one with --branch:` +
+        `${describeChoice(chosen)} (the later cluster)${describeChoice(earlier)} (the one that it has replaced)`,
+    );
 }
+
+const describeChoice = ({ name, lastRevision, firstTime, lastTime }: Branch): string =>
+  `\n  --branch ${name}   from ${formatTime(firstTime)} to ${formatTime(lastTime)}, up to revision ${lastRevision}`;
 
 function combined(errors: readonly BackupError[], restorableRevision: number): BackupError {
   const causes = errors.map(({ message }) => message).join(' ');
@@ -243,10 +249,7 @@ function chooseBases(catalogue: Catalogue, options: Choice): { branch: Branch; s
     fitting.includes(rival),
   );
   if (rivals.length === 0) return chosen;
-  const choices = [chosen.branch, ...rivals].map(
-    ({ name, lastRevision, firstTime, lastTime }) =>
-      `\n  --branch ${name}   from ${formatTime(firstTime)} to ${formatTime(lastTime)}, up to revision ${lastRevision}${name === own?.name ? ' (this cluster)' : ''}`,
-  );
+  const choices = [chosen.branch, ...rivals].map((each) => `${describeChoice(each)}${each === own ? ' (this cluster)' : ''}`);
   throw new BackupError(
     'other-cluster',
     `Several clusters wrote to ${storage.place}, as after a rehearsal. Choose one with --branch:${choices.join('')}`,

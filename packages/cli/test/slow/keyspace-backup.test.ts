@@ -235,7 +235,8 @@ test('a restored cluster backs its keyspaces up into the same place, and is rest
   const second = await startBackup(copy);
   await second.caughtUp();
   await second.stop();
-  expect(await valuesIn(await restored(), 'orders')).toEqual(KEYS.map(() => 'copy'));
+  const [, later = 'none'] = /--branch (\S+) .*the later cluster/.exec((await restore()).text) ?? [];
+  expect(await valuesIn(await restored('--branch', later), 'orders')).toEqual(KEYS.map(() => 'copy'));
 });
 
 test('with users on, shards are stored and verified, and a change of users takes no snapshot of them', async () => {

@@ -3,12 +3,12 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
-  doubtAboutHistory,
   findKeyspaces,
   findNewest,
   type Materialized,
   type MaterializeOptions,
   materialize,
+  refuseDoubtfulHistory,
 } from '@reknit/backup';
 import { attempt, shellWord } from '@reknit/base';
 import { historyIdIn } from '@reknit/host/member';
@@ -62,13 +62,13 @@ export async function restoreFromBackup(
   const isShared = await spansMachines(options);
   return await inScratchFolder(options.scratch ?? tmpdir(), exiting, async (folder) => {
     const file = join(folder, 'snapshot.db');
-    const { branch, revision, time, highestRevision, shards, doubt, ...made } = await withBackupErrors(async () => {
+    const { branch, revision, time, highestRevision, shards, ...made } = await withBackupErrors(async () => {
       const asked = { ...(await openExistingRepository(place, options)), ...targetOf(options), file, onProgress };
       const ofDefault = { ...asked, replaces: await replacedStores(options) };
+      await refuseDoubtfulHistory(ofDefault);
       const own = await materialize(isShared ? await pinned(ofDefault, options) : ofDefault);
       return {
         ...own,
-        doubt: await doubtAboutHistory(ofDefault, own.branch),
         shards: await materializeKeyspaces({ ...options, asked, branch: own.branch, folder, isShared }),
       };
     });
@@ -77,11 +77,7 @@ export async function restoreFromBackup(
         ? options.issuedRevision
         : Math.max(highestRevision, shards.highestRevision, options.issuedRevision ?? 0);
     const report = await restoreFromFile(file, { ...options, issuedRevision }, onProgress, shards.keyspaces);
-    const warnings = [
-      ...made.warnings.map(({ message }) => message),
-      ...shards.warnings,
-      ...(doubt === undefined ? [] : [doubt]),
-    ];
+    const warnings = [...made.warnings.map(({ message }) => message), ...shards.warnings];
     const othersCommand = isShared ? commandFor({ branch, revision }, { ...options, keyspacesAt: shards.at }) : undefined;
     return { ...report, backup: { place: place.to, branch, revision, time, highestRevision, warnings, othersCommand } };
   });
