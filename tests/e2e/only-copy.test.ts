@@ -218,6 +218,24 @@ describe.each(['postgres', 'redis'] as const)('the only copy of a %s', (driver) 
   });
 });
 
+test('a copied PostgreSQL starts no subscription until its name is declared', async () => {
+  const project = await openProject('postgres', 'without a backup');
+  const { bench, port, must } = project;
+  const launchers = (): string => psql(port, "select count(*) from pg_stat_activity where backend_type ~ 'replication launcher'");
+  psql(port, "create subscription orders connection 'host=/nowhere' publication orders with (connect = false)");
+  psql(port, 'alter subscription orders enable');
+  await must('down');
+  project.copy('shop', 'copied');
+  await project.up('copied');
+  expect(launchers()).toBe('0');
+  await expect.poll(project.status, PATIENCE).toMatch(/runJobs: copy-/);
+  const [, name] = /runJobs: (copy-\w+)/.exec(await project.status())!;
+  const file = bench.path('copied/reknit.yaml');
+  fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace('"driver"', `"runJobs": "${name}", "driver"`));
+  await must('apply', '-f', file);
+  await expect.poll(launchers, PATIENCE).toBe('1');
+});
+
 test('the only copy of a PostgreSQL keeps its unlogged rows when its data alone are copied', async () => {
   const project = await openProject('postgres', 'with a backup');
   const { bench, port, must } = project;

@@ -193,6 +193,7 @@ function addUp(program: ReknitCommand): void {
       storeList,
     )
     .option('--host <name>', 'the name of this machine in the fleet (default: its host name)')
+    .option('--moved', 'the data directory is a copy whose original will never run again, so it continues its backups and jobs')
     .option('-d, --detach', 'run in the background, and return once everything has started')
     .option('--verbose', 'with --detach, also print each event and the tables')
     .addOption(new Option('--in-background').hideHelp())

@@ -50,6 +50,7 @@ export interface UpOptions extends PlanOptions {
   readonly json?: boolean;
   readonly detach?: boolean;
   readonly verbose?: boolean;
+  readonly moved?: boolean;
   /** This process was started by `--detach`. */
   readonly inBackground?: boolean;
 }
@@ -81,7 +82,7 @@ async function askForFile(): Promise<string | undefined> {
 }
 
 async function declaredStart(options: UpOptions): Promise<Start> {
-  const { file, json = false, inBackground = false, verbose = false, ...rest } = options;
+  const { file, json = false, inBackground = false, verbose = false, moved: isMoved, ...rest } = options;
   const settings = file === undefined ? undefined : await readSettings(file, 'nothing was started');
   const written = settings?.file ?? NO_FILE;
   const data = pathToStart(directoryToStart(rest.data, written));
@@ -115,7 +116,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
       dataDir,
       layout,
       declaredKeyspaces,
-      settings: { ...declared, host, tls, metricsPort, dashboardPort, file: file && resolve(file) },
+      settings: { ...declared, host, tls, metricsPort, dashboardPort, isMoved, file: file && resolve(file) },
     },
     {
       command: 'reknit up',
@@ -132,7 +133,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
 /** A boot runs what is deployed, even if a refused change was left in the file. @throws OperationError */
 async function safeDeclaration(settings: ReadSettings, plan: UpPlan): ReturnType<typeof namedStartDeclaration> {
   const { path, file } = settings;
-  const judged = await judgeStart(settings, plan);
+  const judged = await judgeStart(settings, plan, 'start');
   if (judged.refused.length === 0) {
     keepDeployed(path, plan.dataDir, judged);
     return await namedStartDeclaration(path, file, plan);

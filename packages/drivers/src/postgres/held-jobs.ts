@@ -2,7 +2,9 @@
 // slots and repeat its work, so a mark in the data keeps their workers from starting. Every clone and rewind copies that mark.
 import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
+import { attempt } from '@reknit/base';
 import { readText } from '../files/guarded-fs.js';
+import { HOME_FILE, homeOf, isCopied } from '../kinds/backup-histories.js';
 import { type Findings, type Inspected, listed } from './check.js';
 import type { Values } from './config-file.js';
 import type { Layout } from './layout.js';
@@ -45,8 +47,13 @@ export function keepHold(layout: Layout, restored: string): void {
   else layout.write(join(restored, HOLD_FILE), `${name}\n`);
 }
 
-/** It comes before each start, so that `runJobs` can be removed from the declaration afterwards. */
-export function releaseIfEnabled({ layout, instance }: Site): void {
+/**
+ * It comes before each start. Only backed-up data note their directory, so the one beside them tells of other copies. A copy that is
+ * enabled loses its mark, so that `runJobs` can be removed from the declaration afterwards.
+ */
+export function settleHold({ layout, instance }: Site): void {
+  if (instance.peers.length === 1 && [layout.data, layout.own].some(isCopied)) holdJobs(layout, layout.data, homeOf(layout.data));
+  attempt(() => layout.write(layout.inOwn(HOME_FILE), homeOf(layout.own)));
   if (instance.settings.runJobs === nameOfCopy(layout.data)) releaseJobs(layout, layout.data);
 }
 

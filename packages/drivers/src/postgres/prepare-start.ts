@@ -2,7 +2,6 @@
 
 import type { Call } from '@reknit/recovery';
 import { guardedFs as fs, listDirectory } from '../files/guarded-fs.js';
-import { homeOf, isCopiedAlone } from '../kinds/backup-histories.js';
 import { writeAccess } from './access.js';
 import { prepareAccessState } from './access-state.js';
 import { prepareArchive } from './backup/archive-command.js';
@@ -16,7 +15,7 @@ import {
   writeUpstream,
 } from './configuration.js';
 import { incarnationOf, readControl, readOnlyMark, renewIncarnation, rewindMark } from './data-directory.js';
-import { holdJobs, releaseIfEnabled } from './held-jobs.js';
+import { settleHold } from './held-jobs.js';
 import type { Layout } from './layout.js';
 import { noteOutsideWrites } from './outside-writes.js';
 import type { Site } from './site.js';
@@ -46,8 +45,7 @@ export async function prepareStart(site: Site, call: Call, as: 'replica' | 'prim
   for (const name of listDirectory(layout.own).filter((each) => each.startsWith('.s.PGSQL.'))) fs.rmSync(layout.inOwn(name));
   if (control !== undefined && !fs.existsSync(layout.inData('backup_label'))) forgetUnreachableTimelines(layout, control);
   if (incarnationOf(layout) === undefined) renewIncarnation(layout);
-  if (isCopiedAlone(layout.data, instance)) holdJobs(layout, layout.data, homeOf(layout.data));
-  releaseIfEnabled(site);
+  settleHold(site);
   cleanAlterSystem(site);
   writeUpstream(site, undefined);
   // The checkpointer switches the waiting on, and may be late to reload. So a strict server waits from its start.

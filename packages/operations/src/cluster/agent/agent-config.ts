@@ -19,6 +19,7 @@ import {
 } from '@reknit/host/agent';
 import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 import * as v from 'valibot';
+import { settleHome } from '../checks/copied-directory.js';
 import { withStartReleases } from '../deploy/restored-releases.js';
 import { MAIN } from '../deployment/installation.js';
 import {
@@ -63,6 +64,8 @@ export interface AgentSettings {
   readonly metricsPort?: number | undefined;
   /** The default is the layout's. */
   readonly dashboardPort?: number | undefined;
+  /** The directory is the only one of its deployment, even if it looks like a copy. */
+  readonly isMoved?: boolean | undefined;
   /** Lets the dashboard kill, freeze and cut off members. It needs `faultSwitches`. */
   readonly isDemo?: boolean;
   /** This machine's place in a fleet. It is absent if the machine runs alone. */
@@ -95,6 +98,7 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
     ...(source && { source }),
     ...(withdrawn && { withdrawn }),
   };
+  settleHome(dataDir, { last, next, isMoved: settings.isMoved });
   // An unchanged cluster starts on a full disk too.
   if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
   const directory = join(config.dataDir, 'agent');

@@ -14,6 +14,7 @@ import { isComponentAt } from '../agent/site.js';
 import { checkBackupFiles } from '../checks/check-backup.js';
 import { notesOfKeptTls } from '../checks/check-certificate.js';
 import { requireUsablePages } from '../checks/check-pages.js';
+import { refuseDisturbingCopy } from '../checks/copied-directory.js';
 import { judgeDeclaration, keepDeployed, refusalOf } from '../checks/unsafe-declarations.js';
 import { warningsOfRollout } from '../databases/database-warnings.js';
 import { withRecordedNames } from '../databases/instance-names.js';
@@ -153,6 +154,7 @@ export async function checkBackupAndPages(
   options: ChangeOptions,
 ): Promise<void> {
   const { backup } = declaration;
+  refuseDisturbingCopy(dataDir, { last: config, next: declaration }, 'nothing was changed');
   if (backup !== undefined && !isDeepStrictEqual(backup, config.backup)) {
     await checkBackupFiles(backup);
     // An older agent would accept the declaration and leave the backup out.
