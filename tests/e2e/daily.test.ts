@@ -227,7 +227,9 @@ describe.concurrent('an operator', () => {
       ports: site.port,
     };
     site.declare({ app });
-    expect((await site.begin()).output).toMatch(/in URL, which is passed on as it is/);
+    expect((await site.command('up', '-f', 'reknit.yaml')).errors).toMatch(/in URL, which is passed on as it is/);
+    site.declare({ app: { ...app, expandEnv: false } });
+    await site.begin();
     await expect.poll(() => site.read('seen')).toBe(`\${HOST}:\${PORT}\n`);
     expect(await site.apply({ app: { ...app, expandEnv: true } })).toMatchObject({ changes: [{ causes: ['expandEnv'] }] });
     await expect.poll(() => site.read('seen')).toBe(`db:${site.port}\n`);

@@ -64,7 +64,7 @@ export {
 export type { ProcessDriverOptions } from './process/driver-options.js';
 export { type Inherit, inheritingFrom, programDigestOf } from './process/inherited-variables.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
-export { envFileEntries, type Launch, launchObstacle, limitWarnings, namesWithReferences } from './process/launch.js';
+export { envFileEntries, type Launch, launchObstacle, limitWarnings } from './process/launch.js';
 export { type CommandBeside, launchBeside, logInBeside } from './process/launch-beside.js';
 export { describeTakenPort, holderOf, listenersOn } from './process/listeners.js';
 export { LogRotator } from './process/log-rotator.js';

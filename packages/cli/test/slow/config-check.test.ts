@@ -145,7 +145,6 @@ test('a command that reads a file prints its warnings, with their places', async
 });
 
 test.each([
-  ['envFile: named', `A=1\nURL=db://\${A}/shop\nB='\${A}'\n`, [/named has \$\{…\} in URL, which .* expandEnv: true/]],
   ['envFile: named, expandEnv: false', `URL=db://\${A}/shop\n`, []],
   ['envFile: named, expandEnv: true', `A=1\nURL=db://\${A}/shop\n`, []],
   ['config: named', '', [/named, a configuration file of web, is empty/]],
@@ -154,6 +153,12 @@ test.each([
   writeFileSync(join(directory, 'named'), content);
   expect(await check(web(`command: sh, ${setting}`), { strict: true })).toBe(0);
   expect(errors).toEqual(warnings.map((warning) => expect.stringMatching(warning)));
+});
+
+test('a variable in an env file is refused until expandEnv says what it means', async () => {
+  writeFileSync(join(directory, 'named'), `A=1\nURL=db://\${A}/shop\nB='\${A}'\n`);
+  expect(await check(web('command: sh, envFile: named'), {})).toBe(2);
+  expect(errors).toEqual([expect.stringMatching(/named has \$\{…\} in URL, which .* expandEnv: true/)]);
 });
 
 test('the file may be named with -f', async () => {

@@ -66,7 +66,7 @@ const fields = map(
     ),
     expandEnv: field(
       flag,
-      `Whether \`\${NAME}\` and \`\${NAME:-default}\` in env files stand for the value from \`env\` or an earlier line. By default they stay as they are, with a warning.`,
+      `Whether \`\${NAME}\` and \`\${NAME:-default}\` in env files stand for the value from \`env\` or an earlier line. It is required if a file has one.`,
     ),
     limits: field(limits, 'The limits of each instance.'),
     hooks: field(

@@ -27,7 +27,8 @@ export function checkPath(path: string, field: Field): void {
   else if (unknown !== undefined)
     field.misread(`has \${${unknown}}, which is not replaced: ${WHOLE_PATH}, or write $\${ to keep that name`, stored);
   else if (SHELL_VARIABLE.test(path)) field.warn(`has a variable of the shell, which is not replaced: ${WHOLE_PATH}`);
-  else if (/^\/\/[^/]+\//.test(path)) field.warn(`begins with //, but names a local folder: if it is a share, ${MOUNT}`);
+  else if (/^\/\/[^/]+\//.test(path))
+    field.misread(`begins with //, but names a local folder: if it is a share, ${MOUNT}; otherwise write one /`, stored);
 }
 
 /** A path that stays as it is written. */
@@ -50,7 +51,8 @@ export const absolute = (schema: Schema<string>): Schema<string> => refine(pathO
 export const directoryOf = (schema: Schema<string>): Schema<string> => ({
   ...schema,
   read(field, scope) {
-    if (!field.isPresent && field.source === '~') field.warn(`is ~, which YAML reads as no value: ${WHOLE_PATH}, or remove it`);
+    if (!field.isPresent && field.source === '~')
+      field.misread(`is ~, which YAML reads as no value: ${WHOLE_PATH}, or remove it`, '');
     return schema.read(field, scope);
   },
 });

@@ -61,9 +61,12 @@ export class YamlReader {
 
   /** The values that are accepted but probably do not mean what their author thinks. */
   get warnings(): readonly Warning[] {
-    const lost = [...(this.#document?.lost ?? [])].map(([node, text]) =>
-      this.#problemAt({ offset: node.range?.[0] ?? 0, path: this.#paths.get(node) ?? '' }, text),
-    );
+    const lost = [...(this.#document?.lost ?? [])].map(([node, text]): Warning => {
+      const path = this.#paths.get(node) ?? '';
+      // A component that lacks a word of its command, or its user, does harm. The path says which component it is.
+      const isHarmful = isScalar(node) && path.startsWith('components.');
+      return { ...this.#problemAt({ offset: node.range?.[0] ?? 0, path }, text), ...(isHarmful && { stored: '' }) };
+    });
     const exact = new Set(this.#misread.map(placeOf));
     const others = [...lost.slice(0, PROBLEMS_MAX), ...this.#warnings].filter((each) => !exact.has(placeOf(each)));
     return [...this.#misread, ...others].toSorted(byPosition);

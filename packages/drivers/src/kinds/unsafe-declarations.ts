@@ -4,10 +4,11 @@
 // a rollback run what is deployed. To add a rule, write a `DeclarationRule`, and list it in `RULES`.
 import { escapesFencing } from '../docker-run/objections.js';
 import type { ProcessComponent } from '../process/component.js';
+import { hasUnexpandedVariables } from '../process/unexpanded-variables.js';
 import { lacksPassword, runsAsRoot } from '../redis/objections.js';
 import type { DeclarationRule, Objection, TargetHost } from './declaration-rule.js';
 
-const RULES: readonly DeclarationRule[] = [lacksPassword, runsAsRoot, escapesFencing];
+const RULES: readonly DeclarationRule[] = [lacksPassword, runsAsRoot, escapesFencing, hasUnexpandedVariables];
 
 export const objectionsTo = (component: ProcessComponent, host: TargetHost): readonly Objection[] =>
   RULES.flatMap((rule) => rule(component, host) ?? []);

@@ -6,7 +6,7 @@ import type { ProcessExit, Processes, ProcessIdentity, SpawnOptions } from '@rek
 import { resolveAccount } from './accounts.js';
 import { controllersOf, findController, notEnforced } from './cgroup-limits.js';
 import type { Limits } from './component.js';
-import { expanding, hasReference, readEnvFile, type Variables } from './env-file.js';
+import { expanding, readEnvFile, type Variables } from './env-file.js';
 import type { ProcessInstance } from './instantiate.js';
 import { readText } from './proc-table.js';
 
@@ -67,12 +67,6 @@ type EnvSources = Pick<ProcessInstance, 'envFiles' | 'expandEnv'> & { readonly e
 
 const conversionOf = ({ expandEnv, env = {} }: EnvSources): ReturnType<typeof expanding> | undefined =>
   expandEnv === true ? expanding(env) : undefined;
-
-/** Returns the names of the variables in an env file whose values refer to others. */
-export function namesWithReferences(path: string): readonly string[] {
-  const marked = attempt(() => readEnvFile(path, (assignment) => `${hasReference(assignment)}`)) ?? {};
-  return Object.keys(marked).filter((name) => marked[name] === 'true');
-}
 
 /** One sentence for each limit that this process could not enforce. Changes nothing. */
 export function limitWarnings(limits: Limits = {}): readonly string[] {

@@ -36,6 +36,11 @@ test.each([
   [setting('app.key: !k7Qw2'), /for a tag/],
   [setting('log_file_mode: 0440'), /the number 440/],
   [setting('app.id: 12345678901234567891'), /the number 12345678901234567000/],
+  ['components:\n  web:\n    command: ! grep a b', /for a tag/],
+  ['components:\n  web:\n    command: [login, !k7Qw2 ]', /for a tag/],
+  [web('user: &app'), /for an anchor/],
+  [web('cwd: ~'), /no value/],
+  [db('backup: //nas/backups'), /a share/],
 ])('%j is misread', expectMisread);
 
 test.each([
@@ -45,14 +50,9 @@ test.each([
   [setting('log_file_mode: 0o440'), /the number 288:/],
   [setting('ssl_key_file: ~/key.pem'), /whole path/],
   [setting('log_directory: $HOME/log'), /whole path/],
-  ['components:\n  web:\n    command: ! grep a b', /for a tag/],
-  ['components:\n  web:\n    command: [login, !k7Qw2 ]', /for a tag/],
-  [web('user: &app'), /for an anchor/],
   [web('env: !override { A: b }'), /for a tag/],
   [web('env: { 007: a }'), /the key 007, which is read as 7/],
-  [web('cwd: ~'), /no value/],
   [web('log: /home/$USER/log'), /variable of the shell/],
-  [db('backup: //nas/backups'), /a share/],
 ])('%j gets a warning', (text, cause) => {
   const { warnings } = read(text);
   expect(warnings).toEqual([expect.objectContaining({ text: expect.stringMatching(cause) })]);

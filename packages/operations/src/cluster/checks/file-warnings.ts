@@ -1,14 +1,6 @@
 // Finds doubtful content in the commands and files that a declaration names. They have always been accepted, so these warnings fail no check.
 import { statSync } from 'node:fs';
-import {
-  containerWarnings,
-  instantiate,
-  namesWithReferences,
-  outputWarning,
-  type ProcessComponent,
-  readPassword,
-  subjectsOf,
-} from '@reknit/drivers';
+import { containerWarnings, instantiate, outputWarning, type ProcessComponent, readPassword } from '@reknit/drivers';
 import { orElse } from '../../common/files.js';
 import { passwordWarnings } from '../../common/password-warnings.js';
 
@@ -19,23 +11,12 @@ export const passwordFileWarnings = (file: string | undefined): readonly string[
   file === undefined ? [] : orElse(() => passwordWarnings(file, readPassword(file)), []);
 
 function warningsOf(component: ProcessComponent): readonly string[] {
-  const { name, ports, config, expandEnv } = component;
-  const instances = subjectsOf(component).map((_, at) => instantiate(component, { instance: at + 1, port: ports[at] }));
-  const envFiles = [...new Set(instances.flatMap((each) => each.envFiles ?? []))];
-  const literal = (expandEnv === undefined ? envFiles : []).flatMap((path) => {
-    const names = namesWithReferences(path).join(', ');
-    const cure = `give ${name}  expandEnv: true  to expand it, or  expandEnv: false  to keep it`;
-    return names === '' ? [] : [`${path} has \${…} in ${names}, which is passed on as it is; ${cure}`];
-  });
+  const { name, ports, config } = component;
+  const first = component.instances === 0 ? [] : [instantiate(component, { instance: 1, port: ports[0] })];
   const empty = config
     .filter(isEmptyFile)
     .map((path) => `${path}, a configuration file of ${name}, is empty; check that it was written completely`);
-  return [
-    ...literal,
-    ...empty,
-    ...containerWarnings(component),
-    ...instances.slice(0, 1).flatMap((first) => outputWarning(first) ?? []),
-  ];
+  return [...empty, ...containerWarnings(component), ...first.flatMap((each) => outputWarning(each) ?? [])];
 }
 
 const isEmptyFile = (path: string): boolean => orElse(() => statSync(path).isFile() && statSync(path).size === 0, false);

@@ -114,10 +114,14 @@ export function refusalOf(path: string, refused: readonly UnsafeSetting[], conse
   return invalidError([...heading, ...refused.map(({ text }) => text)].join('\n  '), consequence);
 }
 
-/** Publishes a warning for each setting that stays, and notes what only the file can tell. */
-export function keepDeployed(path: string, dataDir: string, { kept, misread }: Judged): void {
+export function warnOfKept({ kept }: Judged): void {
   for (const { text } of kept) warnings.publish(`warning: ${text}`);
-  noteMisreadings(dataDir, path, misread);
+}
+
+/** Publishes a warning for each setting that stays, and notes what only the file can tell. */
+export function keepDeployed(path: string, dataDir: string, judged: Judged): void {
+  warnOfKept(judged);
+  noteMisreadings(dataDir, path, judged.misread);
 }
 
 /** Lists what needs mending in a deployment, whichever version runs it. */

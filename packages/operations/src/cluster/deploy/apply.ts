@@ -15,7 +15,7 @@ import { checkBackupFiles } from '../checks/check-backup.js';
 import { notesOfKeptTls } from '../checks/check-certificate.js';
 import { requireUsablePages } from '../checks/check-pages.js';
 import { refuseDisturbingCopy } from '../checks/copied-directory.js';
-import { judgeDeclaration, keepDeployed, refusalOf } from '../checks/unsafe-declarations.js';
+import { type Judged, judgeDeclaration, keepDeployed, refusalOf, warnOfKept } from '../checks/unsafe-declarations.js';
 import { warningsOfRollout } from '../databases/database-warnings.js';
 import { withRecordedNames } from '../databases/instance-names.js';
 import { requireStayingPrimaries } from '../databases/leaving-instances.js';
@@ -65,7 +65,7 @@ export function makeChange(wanted: Change, options: ChangeOptions & { readonly f
 /** Reads a file, and refuses it unless the running deployment can take it in place. @throws OperationError */
 export async function readDeployedFile(
   file: string,
-  { data, fleet }: Pick<ChangeOptions, 'data' | 'fleet'>,
+  { data, fleet, dryRun = false }: Pick<ChangeOptions, 'data' | 'fleet' | 'dryRun'>,
 ): Promise<{ read: NamedFile; deployment: Deployment; host: FleetHost | undefined }> {
   const settings = await readSettings(file, 'nothing was changed');
   const read = settings.file;
@@ -79,12 +79,14 @@ export async function readDeployedFile(
   refuseOtherCluster(read, added ?? deployment.layout);
   const host = requireSameFleet(added === undefined ? read : withoutCluster, deployment.layout, deployment.config);
   const named = host && (await withRecordedNames(read, { dataDir: deployment.dataDir, host: host.seat.host, asks: 'always' }));
-  await refuseUnsafe(settings, hostsFor(deployment, { fleet: host && fleet }), host);
+  const judged = await refuseUnsafe(settings, hostsFor(deployment, { fleet: host && fleet }), host);
+  if (dryRun) warnOfKept(judged);
+  else keepDeployed(file, deployment.dataDir, judged);
   return { read: named ?? read, deployment, host };
 }
 
 /** @throws OperationError */
-async function refuseUnsafe(settings: ReadSettings, hosts: Hosts, host: FleetHost | undefined): Promise<void> {
+async function refuseUnsafe(settings: ReadSettings, hosts: Hosts, host: FleetHost | undefined): Promise<Judged> {
   const { path, file } = settings;
   const { dataDir, isFleet } = hosts;
   const proposal = { dataDir, host: host?.seat.host, wanted: isFleet ? file.components : componentsOn(host, file) };
@@ -93,7 +95,7 @@ async function refuseUnsafe(settings: ReadSettings, hosts: Hosts, host: FleetHos
   if (isFleet && judged.refused.length > 0)
     judged = judgeDeclaration(settings, { ...proposal, elsewhere: componentsIn((await hosts.ask({ kind: 'read' })).shares) });
   if (judged.refused.length > 0) throw refusalOf(path, judged.refused, 'nothing was changed');
-  keepDeployed(path, dataDir, judged);
+  return judged;
 }
 
 export async function applyFile(file: string, options: ChangeOptions): Promise<ChangeResult> {

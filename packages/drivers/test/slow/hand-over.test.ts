@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type Cancellation, handOver, needsHandOver, type OwnedFiles } from '../src/files/hand-over.js';
-import { handOverData, requireUsableData } from '../src/redis/ownership.js';
+import { type Cancellation, handOver, needsHandOver, type OwnedFiles } from '../../src/files/hand-over.js';
+import { handOverData, requireUsableData } from '../../src/redis/ownership.js';
 
 const [ROOT, ANN, BOB] = [0, 61_001, 61_002];
 const NEVER = new AbortController().signal;
