@@ -124,7 +124,8 @@ test('the replicas of a database restart before its primary, whichever host has 
     async (fleet) => {
       const { roles } = (await fleet.world.status('a')).conditions.find(({ id }) => id === 'component/db')!;
       const { subject, host } = roles!.find(({ role }) => role === 'primary')!;
-      const steps = stepsOf(await fleet.apply({ ...fleet.usual, db: { ...fleet.usual.db, env: { VERSION: 'v2' } } }));
+      const env = { VERSION: 'v2', REDIS_PASSWORD: '' };
+      const steps = stepsOf(await fleet.apply({ ...fleet.usual, db: { ...fleet.usual.db, env } }));
       expect(steps).toEqual([
         expect.stringMatching(/done$/),
         expect.stringMatching(/done$/),

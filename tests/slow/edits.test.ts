@@ -88,7 +88,7 @@ test('the last copy of the data is not removed or restarted', async () => {
     change({ hosts: ['b'] }, { way: 'apply', hosts: ['c'] }),
     change({ hosts: ['b'] }, { hosts: ['a', 'c', 'b'], lost: 'b' }),
     change({ hosts: ['b'] }),
-    change({ env: { VERSION: 'v2' } }),
+    change({ env: { VERSION: 'v2', REDIS_PASSWORD: '' } }),
   ];
   expect(await outcomesOf('redis', edits, { hosts: ['a', 'b'] })).toEqual([
     expect.stringMatching(/^refused: .*no instance of db would stay/),

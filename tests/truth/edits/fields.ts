@@ -63,7 +63,10 @@ const OF_ANY: Values = {
   ports: [1111, 1112, 1131, { from: 1141, step: 2, spare: 1 }, [1113, 1112, 1111], [1121, 1122, 1123]],
   hosts: HOST_LISTS,
   cwd: ['/', '/usr', '/no-such-directory'],
-  env: [{ VERSION: 'v2' }, { VERSION: 'v1', LEVEL: 'debug' }, { VERSION: 'crash' }],
+  env: [{ VERSION: 'v2' }, { VERSION: 'v1', LEVEL: 'debug' }, { VERSION: 'crash' }].map((each) => ({
+    ...each,
+    REDIS_PASSWORD: '',
+  })),
   user: ['no-such-user'],
   group: ['no-such-group'],
   envFile: ['no-such.env', 'edited.env'],
