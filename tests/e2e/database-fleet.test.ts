@@ -137,10 +137,19 @@ test('a pause holds a failover, and the advised command ends it', async () => {
   await expect.poll(writable, PATIENCE).toHaveLength(1);
 });
 
-test('a host that goes down hands its primary over first', async () => {
+test('a host that goes down hands its primary over first, once the loss of what does not replicate is confirmed', async () => {
   await whole();
   const [primary] = await writable();
-  expect(await on(primary!, 'down')).toMatchObject({ code: 0 });
+  expect(await send(primary!, 'ACL', 'SETUSER', 'visitor')).toBe('OK');
+  const other = HOSTS.find((host) => host !== primary)!;
+  for (const words of [
+    ['down', '--host', primary!],
+    ['switchover', 'cache'],
+    ['restart', 'cache'],
+  ])
+    expectFailure(await on(other, ...words), 1, /would lose .*visitor.*--confirm cache/);
+  expect(await writable()).toEqual([primary]);
+  expect(await on(primary!, 'down', '--confirm', 'cache')).toMatchObject({ code: 0 });
   const [next, ...others] = await writable();
   expect({ others, greeting: await send(next!, 'GET', 'greeting') }).toEqual({ others: [], greeting: 'hello' });
 });
