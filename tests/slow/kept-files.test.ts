@@ -45,3 +45,12 @@ test('more hosts and a rebalance move no instance, and its host cannot be taken 
     await expect(fleet.apply(web('1', { files: 'local', hosts: ['a', 'c'] }))).rejects.toThrow(REASON);
     expect(fleet.world.machineOn('b').serving).toHaveLength(2);
   }));
+
+test('a drain moves an instance with data in its memory only after an operator has stopped it', () =>
+  inFleet(web('1', { instances: 1, state: 'volatile' }), async (fleet) => {
+    const drain = () => fleet.world.runOn('c', () => drainHost('a', BY));
+    expect(await drain()).toMatchObject({ ok: false, steps: [{ detail: expect.stringContaining('reknit stop web-1') }] });
+    expect(hostsOf(fleet)).toEqual(['a']);
+    await fleet.world.command('a', { name: 'stop', component: 'web' });
+    expect(await drain()).toMatchObject({ ok: true });
+  }));

@@ -9,7 +9,6 @@ import { clusterIn } from '../cluster/deployment/find-cluster.js';
 import { peerUrl } from '../cluster/deployment/layout.js';
 import { hostIn } from '../cluster/fleet/fleet-host.js';
 import { drainHost } from '../cluster/fleet/moves.js';
-import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
 import { reconfigure } from '../cluster/store/reconfigure.js';
 import { OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
@@ -153,11 +152,8 @@ export class Executor {
       by,
       onStep: ({ subject, to, state }) => state === 'moved' && onStep('note', `  ${subject} has moved to ${to}`),
     });
-    // An instance whose files were given up leaves when its host is removed.
-    const staying = stayingInstancesIn((await survey(this.#work.dataDir)).hosts).map(({ subject }) => subject);
-    const isGivenUp = (subject: string): boolean =>
-      staying.includes(subject) && this.#work.plan.lastCopies.some((each) => each.name === subject);
-    const left = steps.filter(({ subject, state }) => state !== 'moved' && state !== 'stays' && !isGivenUp(subject));
+    // An instance whose files or memory were given up leaves when its host is removed.
+    const left = steps.filter(({ subject, state }) => state !== 'moved' && state !== 'stays' && !this.#isGivenUp(subject));
     if (left.length === 0) return;
     throw new OperationError(
       left.map(({ subject, detail }) => `${subject}: ${detail}`).join('; '),
@@ -174,8 +170,11 @@ export class Executor {
     if (lack !== undefined) return lack;
     const primary = report?.replicas?.find(({ term }) => term !== undefined);
     if (primary !== undefined) return `${primary.subject} is the primary again`;
-    const isGivenUp = (name: string): boolean => plan.lastCopies.some((each) => each.name === name && each.isLost);
-    return lastCopiesOn({ ...situation, seen }, old).find(({ name }) => !isGivenUp(name))?.text;
+    return lastCopiesOn({ ...situation, seen }, old).find(({ name }) => !this.#isGivenUp(name))?.text;
+  }
+
+  #isGivenUp(name: string): boolean {
+    return this.#work.plan.lastCopies.some((each) => each.name === name && each.isLost);
   }
 
   async #remove(old: RosterHost): Promise<void> {

@@ -28,6 +28,8 @@ export function whyNotSource(subject: string, host: string, fleet: FleetView): O
   if (killSwitch !== undefined) return { text: `the kill switch of ${host} is active; release it with  rm ${killSwitch.path}` };
   if (fleet.availabilityOf(host) === 'changing') return { text: `a rollout is under way on ${host}`, isPassing: true };
   if (report.activity === 'starting' || report.activity === 'elsewhere') return { text: 'it is starting', isPassing: true };
+  if (isServing(report) && fleet.policyOf(subject)?.state === 'volatile')
+    return { text: `it keeps its data only in memory (state: volatile); to give them up, run  reknit stop ${subject}  first` };
   if (isServing(report) || report.activity === 'stopped') return undefined;
   return { text: `it does not serve (${report.problem?.text ?? report.activity}); see  reknit why ${subject}` };
 }
@@ -82,7 +84,7 @@ export function chooseTarget(place: Place, request: MoveRequest, fleet: FleetVie
   };
 }
 
-/** An even spread is not worth an instance's memory, nor overruling a pause. */
+/** An even spread is not worth overruling a pause. */
 function mayRebalance(place: Place, fleet: FleetView): boolean {
   const { subject } = place;
   const host = ownerOf(place);
@@ -92,8 +94,7 @@ function mayRebalance(place: Place, fleet: FleetView): boolean {
       (restraint?.mode === 'maintenance' || restraint?.mode === 'observe') &&
       (scope === subject || (scope === EVERYTHING && on === host)),
   );
-  const isFree = isServing(fleet.reportOf(subject, host)) && whyNotSource(subject, host, fleet) === undefined;
-  return isFree && !isPaused && fleet.policyOf(subject)?.state !== 'volatile';
+  return !isPaused && isServing(fleet.reportOf(subject, host)) && whyNotSource(subject, host, fleet) === undefined;
 }
 
 /** Spreads each component, and then the totals, until no move helps. It prefers moves that interrupt no service. */
