@@ -8,6 +8,7 @@ import {
   describeRole,
   type HealthCondition,
   type InstanceRole,
+  type KeptFiles,
   keepsHost,
   type Standing,
   type SubjectStatus,
@@ -38,6 +39,7 @@ export interface InstanceRow extends Partial<Usage> {
   readonly address: string | null;
   readonly slow?: string;
   readonly isUnprobed?: boolean;
+  readonly files?: KeptFiles;
   readonly restarts?: number;
 }
 
@@ -45,13 +47,14 @@ export interface InstanceRow extends Partial<Usage> {
 export const instanceRows = ({ subjects }: AgentStatus, isNode: (subject: string) => boolean): readonly InstanceRow[] =>
   subjects
     .filter(({ subject }) => !isNode(subject))
-    .map(({ subject, process, state, endpoint, slow, isUnprobed }) => ({
+    .map(({ subject, process, state, endpoint, slow, isUnprobed, files }) => ({
       name: subject,
       pid: process?.pid || null,
       state,
       address: endpoint.includes('://') ? endpoint : null,
       ...(slow === undefined ? {} : { slow }),
       ...(isUnprobed && { isUnprobed }),
+      ...(files && { files }),
     }));
 
 /** The agent runs on this machine, so its processes are measured here. */

@@ -92,6 +92,12 @@ const UPGRADE = {
 const USAGE = optionals({
   slow: text('which probe answers well but slowly; absent: none'),
   isUnprobed: flag('present for a unit or a container that has neither a probe nor a health check'),
+  files: v.optional(
+    object(
+      { kind: oneOf(['none', 'seen', 'unknown', 'declared']), paths: texts('the first few that it has had open for writing') },
+      'what it keeps on its host, where it stays unless the kind is `none`; absent if it is not judged, or has not served yet',
+    ),
+  ),
   restarts: RESTARTS,
   uptimeMs: number('absent without a process, like cpuMs and memoryBytes'),
   cpuMs: number('the processor time of all its processes since its start'),

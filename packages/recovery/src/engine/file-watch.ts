@@ -36,6 +36,7 @@ export class FileWatch {
   readonly #host: WatchedHost;
   readonly #schedules: Map<string, Schedule> = new Map();
   #timer: Timer | undefined;
+  #hasLooked = false;
 
   constructor(host: WatchedHost) {
     this.#host = host;
@@ -76,6 +77,7 @@ export class FileWatch {
     const { supervisors, runtime } = this.#host;
     for (const subject of this.#schedules.keys()) if (!supervisors.has(subject)) this.#schedules.delete(subject);
     for (const subject of supervisors.keys()) if (!this.#host.hasEnded && this.#isDue(subject)) await this.#inspect(subject);
+    this.#hasLooked = true;
     if (!this.#host.hasEnded) this.#timer = runtime.clock.after(YOUNG_EVERY_MS, () => void this.#inspectAll());
   }
 
@@ -90,7 +92,8 @@ export class FileWatch {
     const since = isSame && boot !== undefined ? known.since : now;
     const everyMs = now - since < YOUNG_MS ? 0 : EVERY_MS[this.#host.places.isMovable(subject) ? 'movable' : 'fixed'];
     this.#schedules.set(subject, { pid: process?.pid, since, nextAt: now + everyMs });
-    return process !== undefined || files === undefined;
+    // Without a process there is nothing to see. But one that has served before any agent looked may have left files.
+    return process !== undefined || (files === undefined && !this.#hasLooked);
   }
 
   async #inspect(subject: string): Promise<void> {
@@ -103,7 +106,7 @@ export class FileWatch {
     // A process that is still starting, or has exited meanwhile, proves nothing.
     if (before.boot === undefined || files?.kind === 'seen' || process?.pid !== before.process?.pid) return;
     if (found.isComplete) this.#note(subject, NO_FILES);
-    else if (files === undefined || (process !== undefined && host.driver.state(process) !== 'gone'))
+    else if (process === undefined ? files === undefined : host.driver.state(process) !== 'gone')
       this.#note(subject, UNKNOWN_FILES);
   }
 
