@@ -54,3 +54,12 @@ test('a drain moves an instance with data in its memory only after an operator h
     await fleet.world.command('a', { name: 'stop', component: 'web' });
     expect(await drain()).toMatchObject({ ok: true });
   }));
+
+test('a host that has had it earlier does not take it back when it is among its hosts again', () =>
+  inFleet(web('1', { ...LOCAL, hosts: ['a'] }), async (fleet) => {
+    for (const fields of [{ files: 'shared', hosts: ['c'] }, { hosts: ['c'] }, {}]) {
+      await fleet.apply(web('1', { ...LOCAL, ...fields }));
+      await fleet.settled();
+      expect(hostsOf(fleet)).toEqual(['c']);
+    }
+  }));

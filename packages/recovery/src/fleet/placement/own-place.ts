@@ -5,7 +5,7 @@ import { recall } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
 import { withDigest } from './declarations.js';
 import { type Movable, ownerOf, PLACE_FORMAT, type Place, type Whereabouts } from './place.js';
-import { keeperOf, type OwnFiles, withFiles } from './staying.js';
+import { type Keeper, keepersOf, type OwnFiles, withFiles } from './staying.js';
 
 interface OwnHost {
   readonly host: string;
@@ -26,10 +26,14 @@ export function firstPlaceOf(
 ): Place {
   const { subject, hosts, moves, needsNoFiles } = movable;
   const { process, filesOn = '' } = recall(journal.memory, subject);
-  const isHere = process !== undefined || keepsHost(files?.of(subject));
-  const remembered = hosts.includes(filesOn) ? { host: filesOn, files: UNKNOWN_FILES } : undefined;
-  const keeper = isHere || needsNoFiles ? undefined : (keeperOf(subject, fleet?.hosts() ?? []) ?? remembered);
-  const home = isHere ? host : (keeper?.host ?? emptiest ?? host);
+  const own = files?.of(subject);
+  const keepers: readonly Keeper[] = [
+    ...(keepsHost(own) ? [{ host, files: own }] : []),
+    ...keepersOf(subject, fleet?.hosts() ?? []),
+    ...(hosts.includes(filesOn) ? [{ host: filesOn, files: UNKNOWN_FILES }] : []),
+  ];
+  const keeper = process !== undefined || needsNoFiles ? undefined : (keepers.find(({ isCurrent }) => isCurrent) ?? keepers[0]);
+  const home = process === undefined ? (keeper?.host ?? emptiest ?? host) : host;
   const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
   return withFiles({ format: PLACE_FORMAT, subject, hosts, moves, where }, keeper?.files, movable);
 }

@@ -34,12 +34,20 @@ export function mayWaiveFiles(
   return !hosts.hasAgent(owner) || !mayDeclare(hosts.declarations.get(owner), place.subject);
 }
 
-/** Finds the host that reports files of an instance without a place: it had a single host, or the store has lost the record. */
-export function keeperOf(subject: string, hosts: readonly HostEvidence[]): { host: string; files: KeptFiles } | undefined {
+export interface Keeper {
+  readonly host: string;
+  readonly files: KeptFiles;
+  /** It has the instance now. Another keeper may only have the files of an earlier stay. */
+  readonly isCurrent?: boolean;
+}
+
+/** Lists the hosts that report files of an instance without a place: it had a single host, or the store has lost the record. */
+export function keepersOf(subject: string, hosts: readonly HostEvidence[]): readonly Keeper[] {
   return hosts.flatMap(({ name: host, report }) => {
-    const { activity, files } = report?.subjects.find((each) => each.subject === subject) ?? {};
-    return activity !== 'elsewhere' && keepsHost(files) ? { host, files } : [];
-  })[0];
+    const { activity = 'elsewhere', files } = report?.subjects.find((each) => each.subject === subject) ?? {};
+    const isCurrent = ['serving', 'impaired', 'stopped'].includes(activity);
+    return activity !== 'elsewhere' && keepsHost(files) ? { host, files, isCurrent } : [];
+  });
 }
 
 /** Returns undefined unless files keep the instance on its host, which is lost. */
