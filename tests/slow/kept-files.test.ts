@@ -61,5 +61,7 @@ test('a host that has had it earlier does not take it back when it is among its 
       await fleet.apply(web('1', { ...LOCAL, ...fields }));
       await fleet.settled();
       expect(hostsOf(fleet)).toEqual(['c']);
+      await fleet.world.wait(3000);
     }
+    expect(fleet.log.filter((line) => line.includes('it is to run on c') && line.includes('stopping pid'))).toEqual([]);
   }));

@@ -309,15 +309,12 @@ export class HostPlacement implements PlacementControl {
 
   readonly #isOwn = (where: Whereabouts): boolean => where.kind === 'at' && where.host === this.#options.host;
 
-  #mayRun({ subject, whenCutOff }: Movable): boolean {
-    const { host, journal } = this.#options;
+  #mayRun(movable: Movable): boolean {
+    const { subject, whenCutOff } = movable;
     const known = this.book.get(subject);
     if (known !== undefined && this.planned?.isGuest(known.place)) return true;
-    if (known === undefined)
-      return (
-        whenCutOff === 'run' &&
-        (recall(journal.memory, subject).isHere ?? this.book.firstHostOf(subject, this.#movables) === host)
-      );
+    const { isHere } = recall(this.#options.journal.memory, subject);
+    if (known === undefined) return whenCutOff === 'run' && (isHere ?? this.#isOwn(this.#firstPlaceOf(movable).where));
     return this.#isOwn(known.place.where) && (whenCutOff === 'run' || this.book.isConfirmed(known));
   }
 
@@ -376,11 +373,14 @@ export class HostPlacement implements PlacementControl {
     if (wasHere && (where === undefined || !this.#isOwn(where))) this.#remember(subject, false);
   }
 
+  #firstPlaceOf(movable: Movable): Place {
+    return firstPlaceOf(movable, this.book.firstHostOf(movable.subject, this.#movables), this.#options);
+  }
+
   /** Places a new subject. */
   async #settle(movable: Movable): Promise<void> {
-    const { subject } = movable;
-    const place = firstPlaceOf(movable, this.book.firstHostOf(subject, this.#movables), this.#options);
-    if ((await this.book.write(this.#declared(place, movable), 0)) && this.#isOwn(place.where)) this.#arrive(subject);
+    const place = this.#firstPlaceOf(movable);
+    if ((await this.book.write(this.#declared(place, movable), 0)) && this.#isOwn(place.where)) this.#arrive(place.subject);
   }
 
   /** Acts on this host according to the record in the store. */
