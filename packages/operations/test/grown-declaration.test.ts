@@ -5,7 +5,7 @@ import {
   admitsOnlyLoopback,
   declaredRulesOf,
   grownText,
-  movableIn,
+  pinnedIn,
   readOrigin,
   whyDataLeft,
   whyUnreachable,
@@ -35,7 +35,7 @@ function parsed(text: string): ReknitFile {
 
 const originOf = (text: string) => readOrigin({ host: 'b', path: '/srv/shop/reknit.yaml', text, user: 'shop' });
 const ORIGIN = originOf(SHOP);
-const TEXT = grownText(ORIGIN, FLEET, parsed(FLEET));
+const TEXT = grownText(ORIGIN, FLEET, parsed(FLEET), ['web', 'admin']);
 const GROWN = parsed(TEXT);
 const component = (name: string) => GROWN.components.find((each) => each.name === name)!;
 
@@ -96,11 +96,11 @@ test('the takeover has one copy of each database in its directory, no soak, and 
   expect(first.pages).toEqual(GROWN.pages);
 });
 
-test('a unit and a container stay on their machine, and only programs that may leave it are named', () => {
+test('a unit and a container stay on their machine', () => {
   const origin = originOf(SHOP.replace('pages:', '  nginx: { unit: nginx }\n  mail: { container: mail }\npages:'));
-  const grown = parsed(grownText(origin, FLEET, parsed(FLEET)));
+  const grown = parsed(grownText(origin, FLEET, parsed(FLEET), ['web', 'admin']));
   expect(grown.components.slice(-2).map(({ policy }) => policy.hosts)).toEqual([['b'], ['b']]);
-  expect(movableIn(grown)).toEqual(['web']);
+  expect(pinnedIn(grown)).toEqual([]);
 });
 
 test.each([
@@ -118,7 +118,7 @@ test('declared rules count too', () => {
 
 test('a host that lacks the directory or the script of a program that may move there is named', async () => {
   const commands = SHOP.replace('./serve', 'node app.js --log web.log --plugin absent.js').replace('./admin', 'node admin.js');
-  const grown = parsed(grownText(originOf(commands), FLEET, parsed(FLEET)));
+  const grown = parsed(grownText(originOf(commands), FLEET, parsed(FLEET), ['web', 'admin']));
   const hostWith = (name: string, ...files: readonly string[]) =>
     ({ name, shell: { run: async () => files.map((file) => `/srv/shop/current${file}`).join('\n') } }) as unknown as RemoteHost;
   const first = hostWith('b', '', '/app.js', '/admin.js', '/web.log');
@@ -128,4 +128,19 @@ test('a host that lacks the directory or the script of a program that may move t
     { host: 'a', text: 'it lacks /srv/shop/current, /srv/shop/current/app.js; copy the programs from b' },
     { host: 'c', text: 'it lacks /srv/shop/current/app.js; copy the programs from b' },
   ]);
+});
+
+test('a program stays on the machine with its jobs, unless it is known or declared to need no files there', () => {
+  const origin = originOf(`components:
+  migrate: { command: ./migrate, oneShot: true }
+  warm: { command: ./warm, oneShot: true }
+  shop: { command: ./shop, recover: { dependsOn: [migrate] } }
+  web: { command: ./web, recover: { dependsOn: [warm] } }
+  media: { command: ./media, files: shared }
+  uploads: { command: ./uploads, files: local }
+`);
+  const grown = parsed(grownText(origin, FLEET, parsed(FLEET), ['web', 'uploads']));
+  const staying = grown.components.filter(({ policy }) => policy.hosts?.join() === 'b');
+  expect(staying.map(({ name }) => name)).toEqual(['migrate', 'shop', 'uploads']);
+  expect(pinnedIn(grown)).toEqual(['shop']);
 });

@@ -56,13 +56,30 @@ const isProxied = ({ proxy, upstreams }: ProcessComponent): boolean => (proxy ??
 const isOnlyObserved = ({ observe, policy }: ProcessComponent): boolean => (observe ?? policy.isOwned) !== undefined;
 const hasFiles = ({ policy }: ProcessComponent): boolean => policy.state !== 'volatile';
 
+const isProgram = (each: ProcessComponent): boolean => !isDatabase(each) && !isOnlyObserved(each) && each.policy.oneShot !== true;
+const hasDirectClients = (each: ProcessComponent): boolean => each.ports.length > 0 && !isProxied(each);
+
+/** Returns the programs that keep files on the machine or may do so, and their jobs, which may work on those files. */
+function namesWithFiles({ components }: ReknitFile, withoutFiles: readonly string[]): ReadonlySet<string> {
+  const mayKeepFiles = (each: ProcessComponent): boolean =>
+    each.policy.files === undefined ? isProgram(each) && !withoutFiles.includes(each.name) : each.policy.files === 'local';
+  const keeping = components.filter(mayKeepFiles);
+  const jobs = components.filter(
+    ({ name, policy }) =>
+      policy.oneShot && policy.files === undefined && keeping.some((each) => each.policy.dependsOn.includes(name)),
+  );
+  return new Set([...keeping, ...jobs].map(({ name }) => name));
+}
+
 /**
  * Clients keep their addresses: a database's proxy takes the port of its server, and a program that is reached without a proxy stays where
  * it is. The first of a component's hosts gets its first instance, which thus keeps its name.
+ * @param withoutFiles the programs that are known to keep no files; all others stay too
  */
-export function grownText(origin: ReadOrigin, fleetText: string, settings: ReknitFile): string {
+export function grownText(origin: ReadOrigin, fleetText: string, settings: ReknitFile, withoutFiles: readonly string[]): string {
   const { host, user, file, paths, text: source } = origin;
   const hosts = [host, ...Object.keys(settings.fleet!.hosts).filter((name) => name !== host)];
+  const withFiles = namesWithFiles(file, withoutFiles);
   const taken = new Set([file, settings].flatMap(portUsesIn).map(({ port }) => port));
   const freeAfter = (port: number): number => {
     if (taken.has(port + 1)) return freeAfter(port + 1);
@@ -81,7 +98,7 @@ export function grownText(origin: ReadOrigin, fleetText: string, settings: Rekni
   const ofStarted = (each: ProcessComponent): Readonly<Record<string, unknown>> => ({
     cwd: each.cwd,
     ...(user !== 'root' && each.user === undefined && { user }),
-    ...(isDatabase(each) ? ofDatabase(each) : { hosts: each.ports.length > 0 && !isProxied(each) ? [host] : hosts }),
+    ...(isDatabase(each) ? ofDatabase(each) : { hosts: hasDirectClients(each) || withFiles.has(each.name) ? [host] : hosts }),
   });
   const fieldsOf = (each: ProcessComponent): Readonly<Record<string, unknown>> =>
     isOnlyObserved(each) ? { hosts: [host] } : ofStarted(each);
@@ -169,10 +186,10 @@ export function admitsOnlyLoopback(rules: string): boolean {
   return !/^\s*include/m.test(rules) && addresses.every((each) => /^(127\.|::1\b|localhost$|samehost$)/.test(each));
 }
 
-/** Names the programs that may leave the machine, and with it the files that they have written. */
-export const movableIn = ({ components }: ReknitFile): readonly string[] =>
+/** Names the programs that stay on the machine although their clients would reach them on any host. */
+export const pinnedIn = ({ components }: ReknitFile): readonly string[] =>
   components
-    .filter((each) => !isDatabase(each) && each.policy.oneShot !== true && hostsOf(each).length > 1)
+    .filter((each) => isProgram(each) && !hasDirectClients(each) && hostsOf(each).length === 1 && each.policy.files === undefined)
     .map(({ name }) => name);
 
 /** Lists the databases whose backup goes to a folder, which all their hosts must share. */

@@ -56,10 +56,13 @@ export function saveDraft(fleet: Fleet, text: string): void {
 export async function updateDraft(fleet: Fleet): Promise<readonly Problem[]> {
   const { present, draftFile, single, command, options } = fleet;
   const { origin } = single;
-  const convert = (text: string): string => grownText(readOrigin({ ...origin, text }), present.text, present.settings);
+  const converter = async (): Promise<(text: string) => string> => {
+    const withoutFiles = await single.componentsWithoutFiles();
+    return (text) => grownText(readOrigin({ ...origin, text }), present.text, present.settings, withoutFiles);
+  };
   if (!existsSync(draftFile)) {
     if (!options.prepare) throw invalidError(`there is no ${draftFile} yet`, `let  ${command} --prepare  write it, and read it`);
-    saveDraft(fleet, convert(origin.text));
+    saveDraft(fleet, (await converter())(origin.text));
     options.onStep('done', `${draftFile} declares the components for ${fleet.hosts.map(({ name }) => name).join(', ')}`);
     return [];
   }
@@ -73,6 +76,7 @@ export async function updateDraft(fleet: Fleet): Promise<readonly Problem[]> {
   if (basis === origin.text) return [];
   // A draft with a mistake is refused before it is touched.
   readGrowth(fleet, draftFile);
+  const convert = await converter();
   const merged = mergeDraft({ before: convert(basis), after: convert(origin.text), draft: readReknitText(draftFile) });
   saveDraft(fleet, merged.text);
   if (merged.changed.length > 0)

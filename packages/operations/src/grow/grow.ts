@@ -11,7 +11,7 @@ import { envFilesOn, readOwnedFile, writeOwnedFile } from '../install/env-files.
 import { areEquivalent, readLogin, withDeclarationOf, YAML } from '../install/fleet-folder.js';
 import { Ssh } from '../install/ssh.js';
 import { findMissingPrograms, findProblems } from './checks.js';
-import { movableIn, warningsOf } from './declaration.js';
+import { pinnedIn, warningsOf } from './declaration.js';
 import { draftFilesOf, updateDraft } from './draft.js';
 import {
   componentNamesIn,
@@ -123,9 +123,11 @@ function requireEmpty({ present, hosts }: Fleet): void {
     );
 }
 
-function adviceOnFiles({ grown, first }: Growth): readonly string[] {
-  const names = movableIn(grown).join(', ');
-  return names ? [`${names} may move to another host, and files do not. Give  hosts: [${first.name}]  to what keeps any.`] : [];
+function adviceOnFiles({ grown, first, hosts }: Growth): readonly string[] {
+  const names = pinnedIn(grown).join(', ');
+  if (names === '' || hosts.length === 1) return [];
+  const cure = 'To let one move, give it more  hosts  and  files: shared  or  files: disposable';
+  return [`Only ${first.name} runs ${names}, which may keep files there. ${cure}`];
 }
 
 /** The single machine has the files that work. `reknit install` ships those of the configuration directory. */

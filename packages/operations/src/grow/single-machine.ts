@@ -1,9 +1,10 @@
 // The deployment of a single machine, as `reknit grow` reaches it over ssh, and the takeover on the machine itself.
 // Its commands run as the user who has started it.
 import { posix } from 'node:path';
-import { shellWord } from '@reknit/base';
-import type { ProcessComponent } from '@reknit/drivers';
+import { parseJson, shellWord } from '@reknit/base';
+import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
 import { decodeYaml } from '@reknit/host/components';
+import type { KeptFiles } from '@reknit/recovery';
 import { grownMarkIn, type Launch } from '../cluster/deployment/growth-record.js';
 import { OF_THE_AGENT } from '../cluster/orders/exec.js';
 import { invalidError } from '../common/operation-error.js';
@@ -70,6 +71,14 @@ export class SingleMachine {
     const [name, uid] = owner.output.split(' ');
     const origin = { ...read, user: name === 'UNKNOWN' ? uid! : name! };
     return new SingleMachine(host, { origin, dataDir, isRetired: state === 'retired' });
+  }
+
+  /** Returns the components of which every instance has served without keeping files. Without an answer there are none. */
+  async componentsWithoutFiles(): Promise<readonly string[]> {
+    const { output } = await this.#host.shell.attempt(this.#command('status', '--json'));
+    const instances: readonly { readonly name: string; readonly files?: KeptFiles }[] = Object(parseJson(output)).instances ?? [];
+    const hasNone = (subject: string): boolean => instances.some(({ name, files }) => name === subject && files?.kind === 'none');
+    return this.origin.file.components.filter((each) => subjectsOf(each).every(hasNone)).map(({ name }) => name);
   }
 
   /** After a rollback or a failed deploy the file still names the bad version. */
