@@ -39,7 +39,7 @@ import { roleFileIn, SingleMachine } from './single-machine.js';
 const ORDER = v.object({ from: v.optional(GROWTH_RECORD.entries.stage), record: v.optional(GROWTH_RECORD) });
 type Order = v.InferOutput<typeof ORDER>;
 
-export interface TakeoverOptions {
+interface TakeoverOptions {
   /** Runs a rollout of the fleet, and shows it. */
   readonly rollOut: (host: string, change: (options: ChangeOptions) => Promise<ChangeResult>) => Promise<ChangeResult>;
   readonly onStep: OnStep;

@@ -42,5 +42,5 @@ export {
   type Step,
 } from './record.js';
 export { isRollback, pinned } from './releases.js';
-export { pauseOf } from './traffic.js';
 export { Steadiness, type Unsteady } from './steadiness.js';
+export { pauseOf } from './traffic.js';
