@@ -3,7 +3,6 @@
 import { existsSync, fstatSync, ftruncateSync, readFileSync, writeSync } from 'node:fs';
 import { attempt, type Millis } from '@reknit/base';
 import type { Logger } from '@reknit/runtime';
-import { saveMemory } from '@reknit/runtime/save-memory';
 import { Tunnel } from './tunnel.js';
 import type { TunnelSettings } from './tunnel-settings.js';
 
@@ -24,7 +23,6 @@ const log: Logger = {
     }),
 };
 
-saveMemory();
 const tunnel = new Tunnel(log);
 let isRetired = false;
 
