@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { S3Mock } from '../../packages/backup/test/support/s3-mock.js';
 import { loadAndFind } from '../../packages/drivers/src/redis/backup/scratch-server.js';
+import { freePorts } from '../support/ports.js';
 import { call, PATIENCE, type RedisInstance, redisInstances, replicated } from '../support/redis-instances.js';
 
 const beside = ({ data }: RedisInstance, name: string): string => join(dirname(dirname(data)), name);
@@ -75,6 +76,17 @@ test('a server without persistence loads the restored data again if it is killed
   expect(await a.start()).toMatchObject({ dataset, isVolatile: true });
   await a.promote();
   expect(await a.send('GET', 'kept')).toBe('backed up');
+});
+
+test('a snapshot from a replica takes the path of the tunnel, and not the address of the replica', async () => {
+  const { a, b } = await replicated();
+  const [unused] = await freePorts(1);
+  a.paths = { open: () => b.peer, entranceOf: () => b.peer, isEncrypted: () => true, notes: () => [] };
+  const [backup, progress] = [backupOf(a), [] as string[]];
+  await backup.prepare(call());
+  const replicas = [{ ...b.peer, port: unused! }];
+  await backup.backUp({ isFull: true, replicas }, { ...call(), onProgress: (text) => progress.push(text) });
+  expect(progress[0]).toMatch(/^stored .* from db-2$/);
 });
 
 test('a server at maxmemory is backed up to S3, and only what precedes the verified snapshot expires', async () => {

@@ -8,6 +8,7 @@ import type { Call, Observation, Peer } from '@reknit/recovery';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
 import type { DatabaseDriver } from '../../packages/drivers/src/kinds/replicated-kind.js';
+import type { PeerPaths } from '../../packages/drivers/src/peers/peer-paths.js';
 import { redisKind } from '../../packages/drivers/src/redis/kind.js';
 import type { RedisSettings } from '../../packages/drivers/src/redis/settings.js';
 import { freePorts } from './ports.js';
@@ -27,6 +28,8 @@ export class RedisInstance {
   ids: { readonly uid: number; readonly gid: number } | undefined;
   driver!: DatabaseDriver<RedisSettings>;
   #opened!: { settings: RedisSettings };
+  /** They count from the next `reopen`. */
+  paths: PeerPaths | undefined;
   readonly #peers: readonly Peer[];
   readonly #root: string;
   #process: ChildProcess | undefined;
@@ -61,6 +64,7 @@ export class RedisInstance {
       component: 'db',
       self: this.peer,
       peers: this.#peers,
+      paths: this.paths,
       mode: 'async' as const,
       hasSentinel: this.hasSentinel,
       settings: this.#declared,
