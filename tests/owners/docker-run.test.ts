@@ -6,6 +6,8 @@ const PACE = { interval: 300 };
 /** This user may use Docker's socket, but may not signal the processes of a container. */
 const AS_OPERATOR = 'setpriv --reuid operator --regid docker --clear-groups env HOME=/srv/site';
 
+const PAGES = [{ command: ['sh', '-c', 'cat >>/srv/site/pages'] }];
+
 let machine: Machine;
 let prefix = '';
 
@@ -17,7 +19,10 @@ afterAll(() => machine?.stop());
 
 const reknit = (words: string): Promise<string> => machine.run(`cd /srv/site; ${prefix} reknit ${words} 2>&1`);
 const declare = (worker: object): Promise<void> =>
-  machine.write('/srv/site/reknit.yaml', JSON.stringify({ components: { worker: { stop: { grace: '1s' }, ...worker } } }));
+  machine.write(
+    '/srv/site/reknit.yaml',
+    JSON.stringify({ components: { worker: { stop: { grace: '1s' }, ...worker } }, pages: PAGES }),
+  );
 
 /** The ids of the containers that Reknit has started. */
 async function containers(filter = ''): Promise<string[]> {
@@ -115,6 +120,25 @@ test.each(['--name worker', '--init'])(
     expect(await machine.run(`docker diff ${id}`)).toContain('A /notes');
   },
 );
+
+test('a program that exits well and leaves only scratch files leaves one container', async () => {
+  await machine.run('rm -rf /srv/switch; mkdir /srv/switch');
+  const script = 'mktemp; date >/app.pid; echo >>/switch/starts; until test -e /switch/exit; do sleep 0.1; done';
+  await up({ command: ['docker', 'run', '-v', '/srv/switch:/switch', 'app', 'sh', '-c', script] });
+  await machine.run('touch /srv/switch/exit');
+  await expect.poll(async () => Number(await machine.run('wc -l </srv/switch/starts')), PACE).toBeGreaterThanOrEqual(4);
+  await expect.poll(async () => (await containers('--all')).length, PACE).toBeLessThanOrEqual(2);
+});
+
+test('a pile of stopped containers is paged', async () => {
+  const id = await up({ command: 'docker run app sleep 1001' });
+  await machine.run(`label=$(docker inspect -f '{{index .Config.Labels "reknit.start"}}' ${id})
+    seq 19 | xargs -P 4 -I N docker run --network none --label reknit.start=$label-N app true`);
+  await reknit('restart worker');
+  await expect
+    .poll(() => machine.run('cat /srv/site/pages || true'), PACE)
+    .toContain('Docker keeps 20 stopped containers of worker-1');
+});
 
 test('a container with a terminal gets the stop signal, and stays without --rm and --name', async () => {
   const script = 'trap "echo asked; exit" TERM; while sleep 0.1; do :; done';

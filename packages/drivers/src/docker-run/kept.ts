@@ -18,8 +18,8 @@ interface Listed {
 
 /** Docker's own restart policies count a start as successful after this time. */
 const FAILED_START_MS: Millis = 10_000;
-/** A failed start leaves these under changing names: temporary files, logs, locks and caches. */
-const SCRATCH = /^\/(?:tmp|run|var\/(?:tmp|run|lock|log|cache))(?:\/|$)|\.(?:log|pid|lock|pyc)$/;
+/** Temporary files, logs, locks and caches are no reason to keep one more container. */
+const SCRATCH = /^\/(?:tmp|run|var\/(?:tmp|run|lock|log|cache))(?:\/|$)|\/\.cache\/|\.(?:log|pid|lock|pyc)$/;
 const DELETED = 2;
 
 /** Returns the newest first. @param labelPrefix what the labels of all starts of the instance begin with */
@@ -32,8 +32,9 @@ export async function listKept(api: DockerApi, labelPrefix: string): Promise<rea
 }
 
 /**
- * Removes a container that has exited by itself if it has written no file, or if it is a failed start that has written only to the
- * same paths as the failed start before it. The earlier one always stays, and so do all volumes. Returns whether it has removed it.
+ * Removes a container that has exited by itself if it has written only scratch files like the one before it, or if it is a failed start
+ * that has written only to the same paths as the failed start before it. The earlier one always stays, and so do all volumes.
+ * Returns whether it has removed it.
  */
 export async function removeIfRepeated(api: DockerApi, labelPrefix: string, id: string): Promise<boolean> {
   const kept = await listKept(api, labelPrefix);
@@ -48,14 +49,13 @@ export async function removeIfRepeated(api: DockerApi, labelPrefix: string, id: 
 
 interface Remains {
   readonly isFailedStart: boolean;
-  /** What it has written, and where its anonymous volumes are mounted. */
-  readonly paths: ReadonlySet<string>;
+  /** What it has written apart from scratch files, and where its anonymous volumes are mounted. */
+  readonly paths: readonly string[];
 }
 
 function repeats(own: Remains, earlier: Remains): boolean {
-  if (own.isFailedStart && earlier.isFailedStart)
-    return [...own.paths].every((path) => earlier.paths.has(path) || SCRATCH.test(path));
-  return own.paths.size === 0 && earlier.paths.size === 0;
+  if (own.isFailedStart && earlier.isFailedStart) return own.paths.every((path) => earlier.paths.includes(path));
+  return own.paths.length === 0 && earlier.paths.length === 0;
 }
 
 /** Returns undefined if the container is gone. */
@@ -73,7 +73,9 @@ async function remainsOf(api: DockerApi, id: string): Promise<Remains | undefine
   const written = (changes ?? []).filter(({ Path, Kind }) => Kind !== DELETED && !folders.has(Path) && !isOfDocker(Path));
   return {
     isFailedStart: State.ExitCode !== 0 && Date.parse(State.FinishedAt) - Date.parse(Created) < FAILED_START_MS,
-    paths: new Set([...written.map(({ Path }) => Path), ...Mounts.filter(isAnonymous).map(({ Destination }) => Destination)]),
+    paths: [...written.map(({ Path }) => Path), ...Mounts.filter(isAnonymous).map(({ Destination }) => Destination)].filter(
+      (path) => !SCRATCH.test(path),
+    ),
   };
 }
 

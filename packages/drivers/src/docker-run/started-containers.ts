@@ -3,7 +3,7 @@
 // Each start gives its container a label of its own. The label yields the id once, and every request after that names the id. A name is
 // never looked up, because anybody's container may have it.
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
-import { sameProcess } from '@reknit/recovery';
+import { type Notice, sameProcess } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import { DEFAULT_HOST, DockerApi } from '../owners/docker-api.js';
 import { requireNoStop } from '../owners/docker-daemon.js';
@@ -12,7 +12,7 @@ import { cgroupOf, pidsIn } from '../process/cgroups.js';
 import { ownerMark } from '../process/owner-variables.js';
 import { entryOf, isLiving, readProcFile } from '../process/proc-table.js';
 import { readDockerRun } from './command.js';
-import { describeKept, removeIfRepeated } from './kept.js';
+import { describeKept, listKept, removeIfRepeated } from './kept.js';
 import { type ContainerRecord, labelOf, labelPrefixOf, readRecords, writeRecords } from './records.js';
 import { endContainer, findByLabel, hadOomEvent, ifUnanswered, inspect, stopContainer } from './requests.js';
 
@@ -24,6 +24,8 @@ const END_RETRIES_MAX = 24;
 const END_WITHIN_MS: Millis = 5000;
 /** While Docker is down, each start leaves a record without a container. */
 const UNSEEN_MAX = 4;
+/** A person hears of this many stopped containers of one instance, and of each doubling. Their size is unknown, so it is low. */
+const PILE_MIN = 20;
 
 type ContainersRuntime = Pick<Runtime, 'clock' | 'disk' | 'log'>;
 
@@ -46,6 +48,12 @@ export interface PlannedContainer {
 /** What the fencing watchdog needs to end a container. */
 export type FencedContainer = Pick<ContainerRecord, 'id' | 'label' | 'host'>;
 
+export interface ContainersListener {
+  /** The result of `fenced` may have changed. */
+  onChange(): void;
+  onNotice(notice: Notice): void;
+}
+
 const isAbandoned = ({ client }: ContainerRecord): boolean => client === undefined || !isLiving(client);
 
 export class StartedContainers {
@@ -61,7 +69,9 @@ export class StartedContainers {
   /** Those that this agent has started, and that nobody has asked to stop. Only they can be removed as a repetition. */
   readonly #unrequested: WeakSet<ContainerRecord> = new WeakSet();
   #isClosed = false;
-  #onChange: () => void = () => undefined;
+  /** The size of each pile of stopped containers when it was last reported. */
+  readonly #reportedPiles: Map<string, number> = new Map();
+  #listener: ContainersListener | undefined;
 
   constructor(runtime: ContainersRuntime, directory: string) {
     this.#runtime = runtime;
@@ -85,9 +95,8 @@ export class StartedContainers {
     return this.#of(subject).map(({ id, label, host }) => ({ id, label, host: host || DEFAULT_HOST }));
   }
 
-  /** The listener is called whenever `fenced` may have changed. */
-  onChange(listener: () => void): void {
-    this.#onChange = listener;
+  listen(listener: ContainersListener): void {
+    this.#listener = listener;
   }
 
   /** Call this before the first signal of an orderly stop. */
@@ -206,6 +215,19 @@ export class StartedContainers {
     const labelPrefix = labelPrefixOf(subject, this.#directory);
     if (this.#unrequested.has(record) && (await removeIfRepeated(api, labelPrefix, id).catch(ifUnanswered(false)))) return;
     this.#runtime.log.log('info', describeKept(subject, name), { subject });
+    this.#reportPile(subject, id, (await listKept(api, labelPrefix)).length);
+  }
+
+  #reportPile(subject: string, newestId: string, count: number): void {
+    if (count < PILE_MIN) return void this.#reportedPiles.delete(subject);
+    if (this.#isClosed || count < 2 * (this.#reportedPiles.get(subject) ?? 0)) return;
+    this.#reportedPiles.set(subject, count);
+    this.#listener?.onNotice({
+      subject,
+      key: `containers/${newestId}`,
+      text: `Docker keeps ${count} stopped containers of ${subject}, and they will fill the disk; remove those whose files you do not need with  docker rm , or add  --rm  to its command`,
+      next: 'docker ps --all --size --filter label=reknit.start',
+    });
   }
 
   #lookLater(subject: string, record: ContainerRecord, looks: number): void {
@@ -264,7 +286,7 @@ export class StartedContainers {
     if (records.length === 0) this.#records.delete(subject);
     else this.#records.set(subject, records);
     writeRecords(this.#runtime.disk, this.#directory, subject, records);
-    this.#onChange();
+    this.#listener?.onChange();
   }
 }
 

@@ -107,7 +107,10 @@ export async function createAgentDriver(
         driver: new OwnedDriver({ ...options, platform: processes ?? createProcessPlatform(runtime.processes, inherit) }),
       };
       drivers.push(programs.driver);
-      programs.driver.containers?.onChange(() => fencingWatchdog.refresh?.());
+      programs.driver.containers?.listen({
+        onChange: () => fencingWatchdog.refresh?.(),
+        onNotice: (notice) => engine()?.notify(notice),
+      });
     }
     return programs.driver;
   };
