@@ -218,7 +218,7 @@ describe.concurrent('an operator', () => {
     );
   });
 
-  test('is warned of a reference in an env file, and has it expanded by a restart', async ({ site, expect }) => {
+  test('is asked what a reference in an env file means, and has it expanded by a restart', async ({ site, expect }) => {
     site.write('.env', `HOST=db\nURL=\${HOST}:\${PORT}\n`);
     const app = {
       driver: 'process',
