@@ -34,7 +34,7 @@ test('every view names the release and who deployed it, and a terminal is asked 
   expect(await site.change('rollback')).toMatchObject({ code: 0, releases: [{ name: 'r41', from: { name: 'r42' } }] });
   expect((await site.command('incident', (await crash()).id)).output).toMatch(/Release +r42, deployed by deployer/);
   expect((await site.command('status')).output).toMatch(
-    /release +web: r41, deployed by .*now leads to the withdrawn \S+r42, which the next apply deploys$/m,
+    /release +web: r41, deployed by .*now leads to the withdrawn \S+r42, to which only apply returns$/m,
   );
   expect((await site.command('history')).output).toMatch(/deployer +applied +r42 \(withdrawn\)/);
   for (const name of ['status', 'history'] as const) requireShape(name, JSON.parse((await site.command(name, '--json')).output));
@@ -46,7 +46,9 @@ test('every view names the release and who deployed it, and a terminal is asked 
   expect((await running()).settings).toBe('r41');
   expect([(await atTerminal(APPLY, 'y')).code, (await running()).settings]).toEqual([0, 'r42']);
   await site.change('rollback');
-  expect(await site.command(...APPLY.split(' '))).toMatchObject({
+  const refused = await site.command(...APPLY.split(' '));
+  expect([refused.code, refused.errors, (await running()).settings]).toEqual([2, expect.stringMatching(/apply\s+--yes/), 'r41']);
+  expect(await site.command(...APPLY.split(' '), '--yes')).toMatchObject({
     code: 0,
     output: expect.stringContaining('withdrawn release r42'),
   });

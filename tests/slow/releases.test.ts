@@ -32,13 +32,25 @@ test.each([['a'], ['a', 'b']] as const)('a rollback of the fleet also undoes a t
   }),
 );
 
-test('a plan warns of a release that only another host has withdrawn', () =>
+test('a release that only another host has rolled back returns only when that is asked for', () =>
   inFleet({}, async (fleet) => {
     for (const name of ['r1', 'r2']) {
       link(fleet, name);
       await fleet.apply(LINKED);
     }
     await fleet.run((options) => rollBack(undefined, { ...options, fleet: false }), 'b');
+    await expect(fleet.apply(LINKED)).rejects.toThrow(/nothing was changed.*withdrawn release r2/);
+    expect(releases(fleet)).toBe('r2,r1,r2');
+    await fleet.run((options) => applyFile(fleet.write('next.yaml', LINKED), { ...options, yes: true }));
+    expect([releases(fleet), fleet.warnings]).toEqual(['r2,r2,r2', [expect.stringContaining('withdrawn release r2')]]);
+  }));
+
+test('a release whose deploy has failed is tried again without a confirmation', () =>
+  inFleet({}, async (fleet) => {
+    link(fleet, 'r1');
     await fleet.apply(LINKED);
-    expect(fleet.warnings).toEqual([expect.stringContaining('withdrawn release r2')]);
+    link(fleet, 'r2');
+    expect((await fleet.apply(web('crash', { cwd: 'current' }))).rollout?.phase).toBe('restored');
+    await fleet.apply(LINKED);
+    expect([releases(fleet), fleet.warnings.at(-1)]).toEqual(['r2,r2,r2', expect.stringContaining('its deploy was undone')]);
   }));

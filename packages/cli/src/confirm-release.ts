@@ -1,4 +1,4 @@
-// Asks a person before a change returns to a withdrawn release. A script gets only the warning of the plan.
+// Asks a person before a change returns to a withdrawn release. A script needs `--yes` for one that was rolled back.
 import { type PlannedRelease, warningsOfWithdrawn } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
 import { ask, isAttended } from './ask.js';
@@ -9,11 +9,12 @@ type QuestionFlags = Readonly<Partial<Record<'yes' | 'json' | 'dryRun' | 'cancel
 export const mayAsk = (command: string | undefined, { yes, json, dryRun, cancel }: QuestionFlags): boolean =>
   (command === 'apply' || command === 'rollback') && !(yes || json || dryRun || cancel) && isAttended();
 
-/** @throws OperationError unless none of them was withdrawn, or the answer is yes */
-export async function confirmReleases(releases: readonly PlannedRelease[]): Promise<void> {
+/** @returns whether a question was answered with yes @throws OperationError unless none of them was withdrawn, or the answer is yes */
+export async function confirmReleases(releases: readonly PlannedRelease[]): Promise<boolean> {
   const warnings = warningsOfWithdrawn(releases);
-  if (warnings.length === 0) return;
+  if (warnings.length === 0) return false;
   for (const warning of warnings) createTerminal(process.stderr).line(`  ${warning}`);
   const answer = await ask('  Deploy the withdrawn release? [y/N] ');
   if (!/^y(es)?$/.test(answer ?? '')) throw new OperationError('nothing was changed', 'to deploy it anyway, add  --yes');
+  return true;
 }

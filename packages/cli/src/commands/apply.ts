@@ -28,9 +28,8 @@ import type { Output } from '../schemas/outputs.js';
 import { userName } from '../user-name.js';
 import { CALLERS_FILE, requireCallersFile } from './callers-file.js';
 
-interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait' | 'confirm'> {
+interface ChangeFlags extends RoutedFlags, Pick<ChangeOptions, 'dryRun' | 'wait' | 'confirm' | 'yes'> {
   readonly cancel?: boolean;
-  readonly yes?: boolean;
   readonly verbose?: boolean;
   /** The name of this host, if the change is one rollout of all hosts. `--fleet` may also mean one after the other. */
   readonly forAllFrom?: string;
@@ -40,6 +39,7 @@ const REQUEST = v.object({
   ...CALLERS_FILE.entries,
   change: CHANGE,
   dryRun: v.exactOptional(v.boolean()),
+  yes: v.exactOptional(v.boolean()),
   confirm: v.exactOptional(v.pipe(v.array(v.string()), v.readonly())),
 });
 type Request = v.InferOutput<typeof REQUEST>;
@@ -82,8 +82,10 @@ export const BEGIN_CHANGE = task('begin-change', REQUEST, (request: Request, tel
 async function changeOnHost(change: Request['change'], flags: ChangeFlags): Promise<ChangeResult> {
   const { remote, wait = true } = flags;
   const options = { ...printingOptions(flags), change };
-  if (mayAsk(change.kind, flags))
-    await confirmReleases((await BEGIN_CHANGE.run({ ...options, ...remote?.origin, remote, dryRun: true })).releases ?? []);
+  if (mayAsk(change.kind, flags)) {
+    const { releases = [] } = await BEGIN_CHANGE.run({ ...options, ...remote?.origin, remote, dryRun: true });
+    options.yes = await confirmReleases(releases);
+  }
   if (remote === undefined) return await changeHere(options);
   const begun = await BEGIN_CHANGE.run({ ...options, ...remote.origin, remote }, (plan) => options.onPlanned?.(...plan));
   return wait && begun.rollout ? { ...begun, rollout: await followRollout(remote, begun.rollout, options) } : begun;

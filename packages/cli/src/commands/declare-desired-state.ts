@@ -32,7 +32,7 @@ function addApply(program: ReknitCommand): void {
       'remove these databases (or these components if none stays), or let them lose what does not replicate; separate them with commas',
       (text) => text.split(','),
     )
-    .option('-y, --yes', 'do not ask before returning to a withdrawn release')
+    .option('-y, --yes', 'return to a withdrawn release without asking; a script needs it after a rollback')
     .option('--verbose', 'print all the last log lines of an instance that fails')
     .rollsOut('the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")', [
       'apply --dry-run',

@@ -16,7 +16,7 @@ export const releaseLines = (releases: AgentStatus['releases']): readonly string
   linesOf(
     releases ?? [],
     ({ leadsTo, leadsToWithdrawn, restartFollowsLink, link, insteadOf, ...release }) =>
-      `${describeRelease(release)}${insteadOf === undefined ? '' : `; it runs instead of ${insteadOf}, which has failed`}${leadsTo === undefined ? '' : `; ${link} now leads to ${leadsToWithdrawn ? 'the withdrawn ' : ''}${leadsTo}, which the next apply deploys`}${restartFollowsLink ? '; an instance that restarts meanwhile runs it already' : ''}`,
+      `${describeRelease(release)}${insteadOf === undefined ? '' : `; it runs instead of ${insteadOf}, which has failed`}${leadsTo === undefined ? '' : `; ${link} now leads to ${leadsToWithdrawn ? `the withdrawn ${leadsTo}, to which only apply returns` : `${leadsTo}, which the next apply deploys`}`}${restartFollowsLink ? '; an instance that restarts meanwhile runs it already' : ''}`,
   );
 
 export const plannedReleaseLines = (releases: readonly PlannedRelease[]): readonly string[] =>

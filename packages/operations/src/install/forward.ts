@@ -31,8 +31,8 @@ interface Forwarded {
   readonly use: 'none' | 'dry-run' | 'deploy';
   readonly askPassword: AskPassword;
   readonly onLine: OnLine;
-  /** Gets the releases of a dry run first, and throws to keep the command from running. The host has no terminal to ask at. */
-  readonly confirm?: ((releases: readonly PlannedRelease[]) => Promise<void>) | undefined;
+  /** Gets the releases of a dry run first, and returns whether to add `--yes`, or throws. The host has no terminal to ask at. */
+  readonly confirm?: ((releases: readonly PlannedRelease[]) => Promise<boolean>) | undefined;
   /** Any host can answer it, also a stopped one, and without `fleet.remoteCommands`. An endless one runs until this process ends. */
   readonly query?: { readonly host: string | undefined; readonly isForAll: boolean; readonly isEndless: boolean };
 }
@@ -86,11 +86,10 @@ async function warnOfGrowth(ssh: Ssh, folder: FleetFolder, { name, machine: { fa
 }
 
 async function runConfirmed(runner: RemoteHost, { words, confirm, onLine }: Run): Promise<number> {
-  if (confirm !== undefined) {
-    const [first = ''] = (await runner.reknit([...words, '--dry-run', '--json'])).output.trim().split(/^(?=\{)/m);
-    await confirm(Object(parseJson(first)).releases ?? []);
-  }
-  return (await runner.reknit(words, { onLine })).code;
+  if (confirm === undefined) return (await runner.reknit(words, { onLine })).code;
+  const [first = ''] = (await runner.reknit([...words, '--dry-run', '--json'])).output.trim().split(/^(?=\{)/m);
+  const isConfirmed = await confirm(Object(parseJson(first)).releases ?? []);
+  return (await runner.reknit(isConfirmed ? [...words, '--yes'] : words, { onLine })).code;
 }
 
 const isActive = ({ machine }: RemoteHost): boolean => machine.facts.isActive;

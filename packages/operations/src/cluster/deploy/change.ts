@@ -12,7 +12,7 @@ import { type Running, warningsOfRollout } from '../databases/database-warnings.
 import { type Answer, componentsIn, type Hosts } from './changed-hosts.js';
 import { warningsOfDownDependencies } from './down-dependencies.js';
 import { warningsOfFailedJobs } from './failed-jobs.js';
-import { type PlannedRelease, plannedReleases, warningsOfWithdrawn } from './planned-releases.js';
+import { type PlannedRelease, plannedReleases, refuseRolledBack, warningsOfWithdrawn } from './planned-releases.js';
 import { refuseSplitRelease, warningOfLinks } from './release-links.js';
 import { graveRemovals, type Removal, unconfirmedRemoval, warningOfRemoval } from './removals.js';
 import { followRollout, type RolloutCallbacks } from './rollout-client.js';
@@ -25,6 +25,8 @@ export interface ChangeOptions extends RolloutCallbacks {
   readonly dryRun?: boolean;
   /** The names of the databases that a file may remove, or of all components. Such a database may also give up what does not replicate. */
   readonly confirm?: readonly string[];
+  /** A file may return to a release that somebody has rolled back. */
+  readonly yes?: boolean;
   /** Changes all hosts in one revision, or throws `NoCommonRollout`. */
   readonly fleet?: boolean;
   /** With `false` it returns as soon as the rollout has begun. */
@@ -67,6 +69,7 @@ export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOption
     refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
   const ofRemovals = declared === undefined ? [] : await checkRemovals(hosts, { preview, declared }, options);
   const releases = plannedReleases(hosts, preview);
+  if (declared !== undefined && !dryRun && options.yes !== true) refuseRolledBack(releases);
   const ofJobs = wanted.readsLinks ? warningsOfEarlierJobs(dataDir, preview) : [];
   const risks = [...warningsOf(preview, confirm), ...warnings, ...ofRemovals, ...ofJobs, ...warningsOfWithdrawn(releases)];
   const prepared = { ...(await prepare?.()), ...(releases.length > 0 && { releases }) };

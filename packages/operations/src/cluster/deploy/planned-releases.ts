@@ -2,6 +2,7 @@
 import type { ProcessComponent } from '@reknit/drivers';
 import { agentConfigPath, nameOfRelease, readReleases, releasesOf, type Withdrawal, withDeploy } from '@reknit/host/agent';
 import { dateTime } from '../../common/format.js';
+import { invalidError } from '../../common/operation-error.js';
 import type { Answer, Hosts } from './changed-hosts.js';
 
 export interface PlannedRelease {
@@ -32,13 +33,28 @@ export function plannedReleases({ dataDir, own }: Hosts, { shares, changes, host
   });
 }
 
-/** Components that share a release share its warning. */
-export function warningsOfWithdrawn(releases: readonly PlannedRelease[]): readonly string[] {
-  const returning = releases.filter(({ withdrawn }) => withdrawn !== undefined);
+/** Components that share a release share its sentence. */
+function returnsTo(returning: readonly PlannedRelease[]): readonly { readonly what: string; readonly cure: string }[] {
   return [...new Map(returning.map((each) => [each.name, each])).values()].map(({ name, from, withdrawn }) => {
     const { by, at } = withdrawn!;
     const components = returning.filter((each) => each.name === name).map(({ component }) => component);
     const cause = `${by === undefined ? 'its deploy was undone' : `${by} rolled it back`} on ${dateTime(at).slice(0, -':00.000'.length)}`;
-    return `warning: this returns ${components.join(', ')} to the withdrawn release ${name}: ${cause}. To keep ${from?.name}, let cwd lead to ${from?.path}`;
+    return {
+      what: `this returns ${components.join(', ')} to the withdrawn release ${name}: ${cause}`,
+      cure: `keep ${from?.name}, let cwd lead to ${from?.path}`,
+    };
   });
+}
+
+export const warningsOfWithdrawn = (releases: readonly PlannedRelease[]): readonly string[] =>
+  returnsTo(releases.filter(({ withdrawn }) => withdrawn !== undefined)).map(({ what, cure }) => `warning: ${what}. To ${cure}`);
+
+/** A deploy that has failed by itself may be tried again, because its checks would stop it again. @throws OperationError */
+export function refuseRolledBack(releases: readonly PlannedRelease[]): void {
+  const [first] = returnsTo(releases.filter(({ withdrawn }) => withdrawn?.by !== undefined));
+  if (first === undefined) return;
+  throw invalidError(
+    `nothing was changed, because ${first.what}`,
+    `to ${first.cure}; to deploy it anyway, use  reknit apply --yes`,
+  );
 }
