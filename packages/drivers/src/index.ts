@@ -64,6 +64,7 @@ export {
 export type { ProcessDriverOptions } from './process/driver-options.js';
 export { type Inherit, inheritingFrom, programDigestOf } from './process/inherited-variables.js';
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
+export { keptSecretsIn } from './process/kept-secrets.js';
 export { envFileEntries, type Launch, launchObstacle, limitWarnings } from './process/launch.js';
 export { type CommandBeside, launchBeside, logInBeside } from './process/launch-beside.js';
 export { describeTakenPort, holderOf, listenersOn } from './process/listeners.js';

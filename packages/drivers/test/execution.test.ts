@@ -8,6 +8,7 @@ import { limitWarnings, type ProcessComponent } from '../src/index.js';
 import { resolveAccount } from '../src/process/accounts.js';
 import { enableController, hadOomKill, writeLimit } from '../src/process/cgroup-limits.js';
 import { cgroupOf } from '../src/process/cgroups.js';
+import { keptSecretsIn } from '../src/process/kept-secrets.js';
 import { DriverBench, SUBJECT, shell } from './support/driver-bench.js';
 
 const IS_ROOT = process.geteuid?.() === 0;
@@ -89,6 +90,16 @@ describe('an env file', () => {
     expect(outdated()).toEqual([bench.path('a')]);
     expect(next.lastWords(SUBJECT)).toBe('($A)');
   });
+});
+
+it('a replaced value stays hidden from the next agent, and one that no log shows stays off the disk', async () => {
+  const bench = new DriverBench();
+  const declared = { command: shell('echo "$A $B"').command, envFiles: [bench.path('a')] };
+  bench.write('a', 'A=first-value\nC=unlogged-value');
+  await bench.start(bench.driver({ ...declared, env: { B: 'declared-value' } })).ended;
+  bench.write('a', 'A=second-value');
+  expect(bench.driver(declared).lastLines(SUBJECT)).toEqual(['($A) ($B)']);
+  expect(Object.fromEntries(keptSecretsIn(bench.path('agent')))).toEqual({ A: 'first-value', B: 'declared-value' });
 });
 
 describe('user and group', () => {

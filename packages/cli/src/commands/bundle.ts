@@ -44,6 +44,6 @@ function show(terminal: Terminal, { entries, missing, leftOut, file, bytes }: Bu
   terminal.line();
   terminal.line(`  ${paint.bold(file)}  ${formatBytes(bytes)}`);
   terminal.line(
-    `  ${leftOut === 0 ? 'Nothing looked like a secret' : `${plural(leftOut, 'secret')} redacted`}; no stored data, no keys, no current values of environments. Logs may hold earlier ones, so look through it before you share it.`,
+    `  ${leftOut === 0 ? 'Nothing looked like a secret' : `${plural(leftOut, 'secret')} redacted`}; no stored data, no keys, no values of environments. Logs may hold personal data and other secrets, so look through it before you share it.`,
   );
 }

@@ -1,30 +1,23 @@
 // The secrets of an owned service. Its declaration is not enough: a process keeps the values that it was started with, an env file may
 // be edited at any time, and the owner's log still has what earlier processes have printed.
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { attempt, formsOf, isPathOrAddress, readJson, secretsInCommand } from '@reknit/base';
-import * as v from 'valibot';
+import { readFileSync, statSync } from 'node:fs';
+import { attempt, isPathOrAddress, secretsInCommand } from '@reknit/base';
 import { createOwners } from '../owners/create-owners.js';
 import type { ServiceDeclaration, ServiceState } from '../owners/owner.js';
 import { pidsOf } from '../owners/service-processes.js';
 import { variablesInFile } from '../owners/unit-declaration.js';
-import { type ProcessComponent, subjectsOf } from '../process/component.js';
+import type { ProcessComponent } from '../process/component.js';
+import { KeptSecrets } from '../process/kept-secrets.js';
 import type { Variable } from '../process/secrets.js';
 import { serviceNameOf } from './standing.js';
 
 /** A wrapper may export a secret that only its child has. */
 const PROCESSES_MAX = 4;
-const VALUES_MAX = 1000;
 /** systemd gives its times in whole seconds. */
 const ROUNDING_MS = 1000;
 /** systemd, Docker and shells set these. Their values are ordinary words of a log, such as `postgres`. */
 const OF_THE_SYSTEM =
   /^(?:PATH|USER|LOGNAME|HOSTNAME|TERM|LANG|LANGUAGE|LC_\w+|\w+_PID|JOURNAL_STREAM|LISTEN_\w+|WATCHDOG_USEC|INVOCATION_ID)$/;
-
-const KEPT = v.array(v.tuple([v.string(), v.string()]));
-const keptFile = (logFile: string): string => logFile.replace(/(?:\.log)?$/, '.redact.json');
-const readKept = (logFile: string): readonly Variable[] =>
-  readJson(KEPT, () => attempt(() => readFileSync(keptFile(logFile), 'utf8'))) ?? [];
 
 /** It is empty if this user may not look, or if the processes have overwritten their environment with a title. */
 function environmentOf(state: ServiceState | undefined): readonly Variable[] {
@@ -42,10 +35,6 @@ const secretsAmong = (variables: readonly Variable[], { env }: ServiceDeclaratio
 
 const editedAt = (file: string): number => attempt(() => statSync(file, { throwIfNoEntry: false }))?.mtimeMs ?? 0;
 
-/**
- * The next agent and `reknit bundle` learn from a file what they could no longer read. It gets only values that have been replaced, or
- * that the log beside it shows anyway, so that no secret in use reaches the disk through it.
- */
 export class ServiceSecrets {
   readonly #logFile: string;
   readonly #onSecrets: (variables: readonly Variable[]) => void;
@@ -53,21 +42,15 @@ export class ServiceSecrets {
   #state: ServiceState | undefined;
   /** The times of its env files when they were last read. */
   #stamps = '';
-  /** The content of the file. */
-  #kept: readonly Variable[];
-  /** The other known values. */
-  readonly #unkept: Map<
-    string,
-    { readonly variable: Variable; readonly forms: readonly string[]; readonly isDeclared: boolean }
-  > = new Map();
+  readonly #kept: KeptSecrets;
   /** The invocation that was started with values that nobody can read any more. */
   #unknownIn: ServiceState | undefined;
 
   constructor(logFile: string, onSecrets: (variables: readonly Variable[]) => void) {
     this.#logFile = logFile;
     this.#onSecrets = onSecrets;
-    this.#kept = readKept(logFile);
-    onSecrets(this.#kept);
+    this.#kept = new KeptSecrets(logFile);
+    onSecrets(this.#kept.variables);
   }
 
   get areUnknown(): boolean {
@@ -97,7 +80,7 @@ export class ServiceSecrets {
 
   noteOutput(text: string): void {
     this.readFiles();
-    this.#keep(text);
+    this.#kept.noteOutput(text);
   }
 
   #stampsNow(): string {
@@ -108,35 +91,15 @@ export class ServiceSecrets {
     const { env, envFiles, command } = this.#declaration!;
     this.#stamps = this.#stampsNow();
     const present: Record<string, string> = Object.assign({}, env, ...envFiles.map(variablesInFile));
-    const variables = [...Object.entries(present), ...Object.entries(env), ...secretsInCommand(command), ...ofProcesses];
-    const fresh = variables.filter(([, value]) => !this.#unkept.has(value) && this.#kept.every((each) => each[1] !== value));
-    if (fresh.length > 0) this.#onSecrets(variables);
-    for (const variable of fresh) {
-      const forms = [...new Set(formsOf(variable))];
-      this.#unkept.set(variable[1], { variable, forms, isDeclared: variable[0] in present });
-    }
-    const log = fresh.length === 0 ? '' : (attempt(() => readFileSync(this.#logFile, 'utf8')) ?? '');
-    const values = new Set(Object.values(present));
-    this.#keep(log, (value) => !values.has(value));
-    for (const value of [...this.#unkept.keys()].slice(0, -VALUES_MAX)) this.#unkept.delete(value);
-  }
-
-  #keep(output: string, isReplaced: (value: string) => boolean = () => false): void {
-    const due = [...this.#unkept].filter(
-      ([value, { forms, isDeclared }]) => (isDeclared && isReplaced(value)) || forms.some((form) => output.includes(form)),
-    );
-    if (due.length === 0) return;
-    for (const [value] of due) this.#unkept.delete(value);
-    this.#kept = [...this.#kept, ...due.map(([, { variable }]) => variable)].slice(-VALUES_MAX);
-    attempt(() => writeFileSync(keptFile(this.#logFile), JSON.stringify(this.#kept), { mode: 0o600 }));
+    const [declared, others] = [Object.entries(present), [...Object.entries(env), ...secretsInCommand(command), ...ofProcesses]];
+    if (!this.#kept.learn(declared, others)) return;
+    this.#onSecrets([...declared, ...others]);
+    this.#kept.noteOutput(attempt(() => readFileSync(this.#logFile, 'utf8')) ?? '');
   }
 }
 
-/**
- * Returns the variables that these components have or had. It asks no owner unless a component names it.
- * @param directory where the agent keeps the files of its components
- */
-export async function ownedSecretsOf(components: readonly ProcessComponent[], directory: string): Promise<readonly Variable[]> {
+/** Returns the variables that these components have. It asks no owner unless a component names it. */
+export async function ownedSecretsOf(components: readonly ProcessComponent[]): Promise<readonly Variable[]> {
   const owned = components.filter(serviceNameOf);
   if (owned.length === 0) return [];
   const owners = createOwners();
@@ -155,6 +118,5 @@ export async function ownedSecretsOf(components: readonly ProcessComponent[], di
   };
   const present = await Promise.all(owned.map((each) => serviceNameOf(each)!).map(({ kind, name }) => variablesOf(kind, name)));
   for (const owner of Object.values(owners)) owner.close();
-  const former = owned.flatMap(subjectsOf).flatMap((subject) => readKept(join(directory, `${subject}.log`)));
-  return [...present.flat(), ...former];
+  return present.flat();
 }

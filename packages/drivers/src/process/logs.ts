@@ -21,6 +21,8 @@ export interface LogsOptions {
   readonly instances: () => readonly ProcessInstance[];
   /** Returns undefined while the instance does not run. */
   readonly pidOf: (subject: string) => number | undefined;
+  /** Is called at each periodic look at the logs, so that other slow checks need no timer. */
+  readonly onReview?: () => void;
 }
 
 export class Logs {
@@ -88,13 +90,19 @@ export class Logs {
 
   /** @param from where the output of the incarnation in question begins */
   lastLines(instance: ProcessInstance, from: TailPosition | undefined, redact: (text: string) => string): readonly string[] {
+    const { text, bytes } = this.readSince(instance, from, LAST_BYTES_MAX);
+    return linesOf(text, bytes, redact);
+  }
+
+  /** Returns the end of the output since a position, and the size of all of it. */
+  readSince(instance: ProcessInstance, from: TailPosition | undefined, bytesMax: number): { text: string; bytes: number } {
     const { runtime, platform } = this.#options;
     const file = this.fileOf(instance);
     const end = platform.endOf(file);
-    if (end === undefined) return [];
+    if (end === undefined) return { text: '', bytes: 0 };
     const bytes = end.file === from?.file && end.offset >= from.offset ? end.offset - from.offset : end.offset;
     const read = platform.logFiles?.readEnd ?? readEnd.bind(undefined, runtime.disk);
-    return linesOf(read(file, Math.min(bytes, LAST_BYTES_MAX)) ?? '', bytes, redact);
+    return { text: read(file, Math.min(bytes, bytesMax)) ?? '', bytes };
   }
 
   end(): void {
@@ -103,6 +111,7 @@ export class Logs {
 
   /** Lists the logs with the processes that write them. */
   #review(): readonly RotatedLog[] {
+    this.#options.onReview?.();
     const all = this.#options.instances().map((instance) => ({ instance, leader: this.#options.pidOf(instance.subject) }));
     const relays = this.#relays?.review(
       all.flatMap(({ instance, leader }) => (leader === undefined ? [] : [{ leader, ...this.#relayed(instance) }])),

@@ -41,6 +41,7 @@ import { digestOf } from './change-history.js';
 import type { ProcessComponent, ProcessRollout } from './component.js';
 import type { ProcessDriverOptions } from './driver-options.js';
 import { endByForce, endInOrder, type GroupHost, mayBeKill } from './end-process.js';
+import { FormerSecrets } from './former-secrets.js';
 import { Heartbeat, heartbeatProbe, withoutProbe } from './heartbeat.js';
 import { InstanceActions } from './instance-actions.js';
 import { InstanceCommands } from './instance-commands.js';
@@ -75,7 +76,8 @@ export class ProcessDriver implements Driver {
   readonly #heartbeat: Heartbeat;
   readonly #acts: InstanceActions;
   readonly #commands: InstanceCommands;
-  readonly #secrets: Secrets = new Secrets();
+  readonly #secrets: Secrets = new Secrets((subject) => this.#former?.of(subject) ?? []);
+  readonly #former: FormerSecrets | undefined;
   readonly #logs: Logs;
   readonly #memory: MemoryLimits;
   readonly #states: ProcessStates;
@@ -110,9 +112,11 @@ export class ProcessDriver implements Driver {
     const pidOf = (subject: string): number | undefined => this.leaderOf(subject)?.pid;
     const processOf = (subject: string): ProcessIdentity | undefined => this.leaderOf(subject);
     this.#commands = new InstanceCommands({ runtime, groups, directory, secrets, processOf, instruments, inherit });
-    this.#logs = new Logs({ runtime, platform: this.#platform, directory, instances, pidOf });
+    const onReview = (): void => void this.#former?.checkEnvFiles();
+    this.#logs = new Logs({ runtime, platform: this.#platform, directory, instances, pidOf, onReview });
     this.#memory = new MemoryLimits({ runtime, directory, trees, bySubject, processOf });
     this.parts = { runtime, platform: this.#platform, trees, logs: this.#logs, secrets, bySubject };
+    if (this.#platform.hasProc) this.#former = new FormerSecrets({ ...this.parts, directory });
     if (this.#platform.hasProc) this.examiner = new Examiner({ ...this.parts, instruments, bySubject, processOf });
     for (const [subject, { changes }] of bySubject) this.#observe(subject, changes.component);
   }
@@ -181,10 +185,9 @@ export class ProcessDriver implements Driver {
     const files = this.#registry.filesOf(managed.component);
     const marks = { [LAUNCH_VARIABLE]: token, [OWNER_VARIABLE]: this.#incarnations.ownerOf(subject), [SETTINGS_VARIABLE]: way };
     const process = spawnInstance(this.parts, managed, { ...marks, ...this.#registry.variablesFor(managed) }, (exit) =>
-      this.#ended(subject, { process, bootId: token, code: exit.code }, () => onEnd(this.#endOf(subject, process, exit))),
+      this.#ended(subject, { process, bootId: token, code: exit.code }, () => onEnd(this.#noteEnd(subject, process, exit))),
     );
-    this.examiner?.noteProcess(subject);
-    this.#memory.noteProcess(managed);
+    this.#noteProcess(managed);
     this.#incarnations.begin(subject, { process, bootId: token, way });
     this.#registry.noteStarted(managed, process, files);
     this.#heartbeat.forget(subject);
@@ -197,10 +200,9 @@ export class ProcessDriver implements Driver {
     this.#secrets.addAdopted(managed.instance, (name) => this.#platform.groups.variableOf(process.pid, name));
     if (managed.started?.process.pid !== process.pid) this.#registry.noteStarted(managed, process);
     if (managed.component.observe === undefined) this.#host.trees?.adopt(subject, process, incarnation.bootId);
-    this.examiner?.noteProcess(subject);
-    this.#memory.noteProcess(managed);
+    this.#noteProcess(managed);
     return this.#runtime.processes.watch(process, () =>
-      this.#ended(subject, incarnation, () => onEnd(this.#endOf(subject, process, undefined))),
+      this.#ended(subject, incarnation, () => onEnd(this.#noteEnd(subject, process, undefined))),
     );
   }
 
@@ -235,6 +237,7 @@ export class ProcessDriver implements Driver {
     if (this.#managed(subject).notReady !== undefined) return undefined;
     this.#states.noteReady(incarnation.process, () => this.#serversOf(subject, incarnation.process));
     this.#detect(subject, incarnation);
+    this.#former?.noteReady(subject);
     noteRollBackTarget(this.#runtime.log, this.#managed(subject), incarnation);
     return { process: incarnation.process, bootId: incarnation.bootId, incarnation: subject };
   }
@@ -419,7 +422,14 @@ export class ProcessDriver implements Driver {
     return managed;
   }
 
-  #endOf(subject: string, process: ProcessIdentity, exit: ExitStatus | undefined): ProcessEnd {
+  #noteProcess(managed: ManagedInstance): void {
+    this.examiner?.noteProcess(managed.instance.subject);
+    this.#memory.noteProcess(managed);
+    this.#former?.noteProcess(managed.instance);
+  }
+
+  #noteEnd(subject: string, process: ProcessIdentity, exit: ExitStatus | undefined): ProcessEnd {
+    this.#former?.searchLog(subject);
     const isOom = mayBeKill(exit) && this.#host.trees?.hadOomKill(subject, process) === true;
     return { exit: isOom ? { ...exit, oomKilled: true } : exit, source: 'kernel exit notice' };
   }

@@ -16,10 +16,21 @@ export type Variable = readonly [name: string, value: string];
 export const secretsIn = ({ [ADDRESS_VARIABLE]: _address, ...env }: ProcessInstance['env']): readonly Variable[] =>
   Object.entries(env);
 
+export const declaredSecretsOf = ({ env, command, args }: ProcessInstance): readonly Variable[] => [
+  ...secretsIn(env),
+  ...secretsInCommand([command, ...args]),
+];
+
 export class Secrets {
   /** A subject whose values can change while it runs enters here what adds the new ones. */
   readonly updates: Map<string, () => void> = new Map();
   readonly #fromFiles: Map<string, readonly Variable[]> = new Map();
+  readonly #formerOf: (subject: string) => readonly Variable[];
+
+  /** @param formerOf returns the values that were kept on the disk, also by earlier agents */
+  constructor(formerOf: (subject: string) => readonly Variable[] = () => []) {
+    this.#formerOf = formerOf;
+  }
 
   add(subject: string, variables: readonly Variable[]): void {
     const fresh = new Map(variables.map((variable) => [variable[1], variable]));
@@ -45,11 +56,7 @@ export class Secrets {
     this.updates.get(subject)?.();
     // The log of a process that ended before this agent began is read too.
     if (!this.#fromFiles.has(subject)) this.addAdopted(instance, () => undefined);
-    return [
-      ...secretsIn(instance.env),
-      ...secretsInCommand([instance.command, ...instance.args]),
-      ...(this.#fromFiles.get(subject) ?? []),
-    ];
+    return [...declaredSecretsOf(instance), ...(this.#fromFiles.get(subject) ?? []), ...this.#formerOf(subject)];
   }
 
   /** Redacts the detail, which may quote declared commands and URLs with their passwords. */

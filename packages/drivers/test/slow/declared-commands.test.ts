@@ -3,6 +3,7 @@
 import { mkdirSync } from 'node:fs';
 import type { Incident } from '@reknit/recovery';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { keptSecretsIn } from '../../src/process/kept-secrets.js';
 import { DriverBench, ORDER, SUBJECT, shell } from '../support/driver-bench.js';
 
 const UNTIL_GO = 'until [ -e go ]; do sleep 0.02; done';
@@ -152,4 +153,14 @@ describe('a reload', () => {
     await expect.poll(() => driver.lastWords(SUBJECT)).toBe('reloaded');
     expect([process.pid, Number(bench.read('worker'))].map((pid) => bench.isAlive(pid))).toEqual([true, true]);
   });
+});
+
+it('a value of a running process is kept for a bundle once its env file is edited', async () => {
+  const bench = new DriverBench();
+  const kept = () => keptSecretsIn(bench.path('agent'));
+  bench.write('.env', 'A=first-value');
+  bench.start(bench.driver({ envFiles: [bench.path('.env')] }));
+  expect(kept()).toEqual([]);
+  bench.write('.env', 'A=second-value');
+  await expect.poll(kept, { timeout: 60_000 }).toEqual([['A', 'first-value']]);
 });

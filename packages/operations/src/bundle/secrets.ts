@@ -1,8 +1,16 @@
 // Collects the secrets in a deployment's own files, which neither a bundle nor the dashboard may show.
 import { readFileSync } from 'node:fs';
-import { type KnownSecret, namesSecret, secretsInCommand } from '@reknit/base';
-import { ownedSecretsOf, readPassword } from '@reknit/drivers';
-import { type BackupSettings, backupCredentials, componentsDirectory, pageSecrets, readAgentFile } from '@reknit/host/agent';
+import { isPathOrAddress, type KnownSecret, namesSecret, secretsInCommand } from '@reknit/base';
+import { keptSecretsIn, ownedSecretsOf, type ProcessComponent, readPassword } from '@reknit/drivers';
+import {
+  agentConfigPath,
+  type BackupSettings,
+  backupCredentials,
+  componentsDirectory,
+  pageSecrets,
+  readAgentFile,
+  readHistory,
+} from '@reknit/host/agent';
 import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent/agent-config.js';
 import { readLayout, secretPath } from '../cluster/deployment/layout.js';
 import { orElse } from '../common/files.js';
@@ -17,10 +25,14 @@ export async function secretsOf(dataDir: string): Promise<readonly KnownSecret[]
   const pages = config?.pages ?? [];
   const passwordFile = config?.store?.passwordFile;
   const components = configuredComponents(dataDir);
+  const earlier = readHistory(agentConfigPath(dataDir)).flatMap((revision) => revision.components);
   const variables = [
-    ...components.flatMap(({ env = {}, command = [] }) => [...Object.entries(env), ...secretsInCommand(command)]),
+    ...components.flatMap(declaredVariables),
     ...envFileVariables(components),
-    ...(await ownedSecretsOf(components, componentsDirectory(dataDir))),
+    ...(await ownedSecretsOf(components)),
+    // The logs still have the values that were replaced.
+    ...earlier.flatMap((each) => orElse(() => declaredVariables(each), [])).filter(([, value]) => !isPathOrAddress(value)),
+    ...keptSecretsIn(componentsDirectory(dataDir)),
   ];
   return [
     ...(secret === undefined ? [] : spellingsOf(secret)),
@@ -32,6 +44,10 @@ export async function secretsOf(dataDir: string): Promise<readonly KnownSecret[]
     ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
     ...(token === undefined ? [] : [token]),
   ];
+}
+
+function declaredVariables({ env = {}, command = [] }: ProcessComponent): readonly (readonly [name: string, value: string])[] {
+  return [...Object.entries(env), ...secretsInCommand(command)];
 }
 
 /** The supervised programs inherit it and may log it, and this command may have been started without it. */
