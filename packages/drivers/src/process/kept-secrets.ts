@@ -1,10 +1,9 @@
 // A log outlives the values that were printed to it. The next agent and `reknit bundle` learn from a file what they could no longer
 // read. It gets only values that have been replaced, or that a log shows anyway, so that no secret in use reaches the disk through it.
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, formsOf, readJson } from '@reknit/base';
 import * as v from 'valibot';
-import { listDirectory } from './proc-table.js';
+import { guardedFs as fs, listDirectory, readText } from '../files/guarded-fs.js';
 import type { Variable } from './secrets.js';
 
 /** Each value makes every redaction slower, so the oldest are forgotten. */
@@ -12,11 +11,13 @@ const VALUES_MAX = 1000;
 const SUFFIX = '.redact.json';
 const KEPT = v.array(v.tuple([v.string(), v.string()]));
 
-const readKept = (file: string): readonly Variable[] => readJson(KEPT, () => attempt(() => readFileSync(file, 'utf8'))) ?? [];
+const readKept = (file: string): readonly Variable[] => readJson(KEPT, () => attempt(() => readText(file))) ?? [];
 
 /** Includes those of removed components, whose logs stay. @param directory where the agent keeps the files of its components */
 export const keptSecretsIn = (directory: string): readonly Variable[] =>
-  listDirectory(directory).flatMap((name) => (name.endsWith(SUFFIX) ? readKept(join(directory, name)) : []));
+  (attempt(() => listDirectory(directory)) ?? []).flatMap((name) =>
+    name.endsWith(SUFFIX) ? readKept(join(directory, name)) : [],
+  );
 
 interface Unkept {
   readonly variable: Variable;
@@ -72,9 +73,17 @@ export class KeptSecrets {
     if (due.length === 0) return;
     for (const [, value] of due) this.#unkept.delete(value);
     this.#kept = [...this.#kept, ...due].slice(-VALUES_MAX);
-    attempt(() => {
-      writeFileSync(`${this.#file}.tmp`, JSON.stringify(this.#kept), { mode: 0o600 });
-      renameSync(`${this.#file}.tmp`, this.#file);
-    });
+    attempt(() => this.#save());
+  }
+
+  #save(): void {
+    fs.rmSync(`${this.#file}.tmp`, { force: true });
+    const draft = fs.openSync(`${this.#file}.tmp`, 'wx');
+    try {
+      fs.writeFileSync(draft, JSON.stringify(this.#kept));
+    } finally {
+      fs.closeSync(draft);
+    }
+    fs.renameSync(`${this.#file}.tmp`, this.#file);
   }
 }
