@@ -1,4 +1,6 @@
 // The options of `startMember`, and their checks. Those that reknit.yaml has too are checked by its schema, in settings.ts.
+import { existsSync } from 'node:fs';
+import { resolve, sep } from 'node:path';
 import { checkOptions, isUint8Array, type Millis, type OptionRule, type OptionRules, optionRule, ownValue } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
 import type { Logger } from '@reknit/runtime';
@@ -121,6 +123,15 @@ export function checkMemberOptions(options: EmbeddedMemberOptions): void {
   if (options.listen !== undefined) checkOptions('startMember: listen', options.listen, LISTEN_RULES);
   checkTiming(options);
   checkAddresses(options);
+  checkStorage(options);
+}
+
+/** The standalone server of Next.js runs in `.next/standalone`, so a relative path leads there. Existing data still open. */
+function checkStorage({ storage: { directory } }: EmbeddedMemberOptions): void {
+  if (typeof directory !== 'string' || !resolve(directory).split(sep).includes('.next') || existsSync(directory)) return;
+  throw new TypeError(
+    `startMember: the next build of Next.js would delete the storage ${resolve(directory)}; give it an absolute path outside .next`,
+  );
 }
 
 function checkTiming({

@@ -19,3 +19,12 @@ it('A data directory with a link in it is refused with what helps, and the targe
   );
   expect(readFileSync(target, 'utf8')).toBe('precious');
 });
+
+it('a new data directory in the output of Next.js is refused, and an existing one still opens', async () => {
+  const data = join(scratchDirectory(), '.next/standalone/data');
+  const options = { name: 'n1', cluster: { n1: '127.0.0.1:0' }, clientAddress: '127.0.0.1:0', secret: new Uint8Array(16) };
+  const start = () => startEmbeddedMember({ ...options, storage: directoryStorage(data) });
+  await expect(start()).rejects.toThrow(/next build of Next.js would delete the storage/);
+  mkdirSync(data, { recursive: true, mode: 0o700 });
+  await (await start()).stop();
+});
