@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { findTestFiles } from './scripts/testing/test-files.mjs';
 import { tierOf, WORKERS } from './scripts/testing/tiers.mjs';
-import { SHORT_RUN_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
+import { SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
 import { setCertificatesAside } from './tests/support/environment.js';
 import { LongestFirst } from './tests/support/longest-first.js';
@@ -52,7 +52,7 @@ const SIMULATED: TestProjectInlineConfiguration['test'] = {
 /** All groups share one queue, except `alone`, which follows it. */
 const GROUPS: Readonly<Record<Group, TestProjectInlineConfiguration['test']>> = {
   pure: { ...SIMULATED, isolate: false },
-  virtual: { ...SIMULATED, execArgv: [...SIMULATION_FLAGS, ...SHORT_RUN_FLAGS] },
+  virtual: SIMULATED,
   mocked: {},
   isolated: {},
   unit: { isolate: false },
@@ -93,7 +93,6 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       setupFiles: ['tests/support/each-file.ts', 'tests/support/property-seed.ts'],
       // This defers to the root, which alone gets --maxWorkers.
       maxWorkers: 0,
-      execArgv: SHORT_RUN_FLAGS,
       ...options,
     },
   }));
@@ -114,7 +113,8 @@ export default defineConfig(({ mode }) => {
       projects: projectsOf(mode),
       environment: 'node',
       pool: 'forks',
-      experimental: { fsModuleCache: mode === 'test', fsModuleCachePath: 'tmp/vitest-cache' },
+      fsModuleCache: mode === 'test',
+      fsModuleCachePath: 'tmp/vitest-cache',
       sequence: { sequencer: LongestFirst },
       maxWorkers: WORKERS[mode] ?? '100%',
       // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.

@@ -34,12 +34,12 @@ export class Sites {
       throw new Error('cannot make namespaces: run this as root, on Linux with util-linux and iproute2');
     const sites = new Sites();
     mkdirSync(sites.#bundles, { recursive: true });
-    // The harness is TypeScript, which Node 20 cannot run.
+    // The harness is bundled, because Node.js would not find its TypeScript files by their `.js` names.
     await build({
       input: join(ROOT, 'tests', harness, 'index.ts'),
       platform: 'node',
       external: ['pg', 'ioredis'],
-      transform: { target: 'node20' },
+      transform: { target: 'node26' },
       output: { file: join(sites.#bundles, 'site.mjs'), format: 'esm' },
       logLevel: 'silent',
     });

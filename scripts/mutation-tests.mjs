@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
-import { SHORT_RUN_FLAGS, SIMULATION_FLAGS } from './testing/v8-flags.mjs';
+import { SIMULATION_FLAGS } from './testing/v8-flags.mjs';
 
 const USAGE = `npm run test:mutation -- [--quick | --sample | --rest | --list] [--only A,B] [--repeats 5] [--workers N] [--json FILE]
 
@@ -27,7 +27,7 @@ Examples
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const home = join(root, 'tmp/mutation');
-const WORKER_OPTIONS = [...SIMULATION_FLAGS, ...SHORT_RUN_FLAGS, '--enable-source-maps'];
+const WORKER_OPTIONS = [...SIMULATION_FLAGS, '--enable-source-maps'];
 /** Workers report every few seconds. A seed that takes this long is in an endless loop, even on the slowest machine. */
 const SILENCE_MS_MAX = 300_000;
 
@@ -92,7 +92,7 @@ async function bundle(input, file, plugins = []) {
     // Native modules cannot be bundled.
     external: [/^@node-rs\//, 'lmdb'],
     // The sources are written in a language that is newer than the oldest Node.
-    transform: { target: 'node20' },
+    transform: { target: 'node26' },
     resolve: { conditionNames: ['source', 'node', 'import'] },
     output: { file, format: 'esm', codeSplitting: false, sourcemap: 'inline' },
     logLevel: 'silent',

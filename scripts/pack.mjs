@@ -57,8 +57,8 @@ if (!isCurrent(home)) {
     const { output } = await build({
       input: join(packages, entry),
       platform: 'node',
-      // The first two have a binary beside them. The others are loaded only when a certificate is issued.
-      external: ['lmdb', '@node-rs/crc32', '@peculiar/x509', 'reflect-metadata'],
+      // The first has a binary beside it. The others are loaded only when a certificate is issued.
+      external: ['lmdb', '@peculiar/x509', 'reflect-metadata'],
       plugins: [ownPlaces, lazyHttp],
       // A dynamic import gets a file of its own, as in the installed package. A command then parses only what it uses.
       output: { entryFileNames: `${name}.js`, format: 'esm', comments: false, charset: 'ascii' },

@@ -53,14 +53,14 @@ const [seeds, first] = [whole('seeds', DEFAULTS[world].seeds), whole('first', 1,
 const [jobs, seconds] = [whole('jobs', availableParallelism()), whole('seconds', values.edits ? 100 : DEFAULTS[world].seconds)];
 const launcher = resolve(values.launcher ?? join(ROOT, 'packages/cli/bin/reknit.mjs'));
 
-/** The checker is TypeScript, which Node 20 cannot run. */
+/** The checker is bundled, because Node.js would not find its TypeScript files by their `.js` names. */
 async function bundle(directory) {
   await build({
     input: { core: join(ROOT, 'tests/truth/index.ts'), world: join(ROOT, 'tests/truth', world, 'index.ts') },
     platform: 'node',
     // Native modules cannot be bundled.
     external: [/^@node-rs\//, 'lmdb'],
-    transform: { target: 'node20' },
+    transform: { target: 'node26' },
     resolve: { conditionNames: ['source', 'node', 'import'] },
     output: { dir: directory, format: 'esm', entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' },
     logLevel: 'silent',

@@ -16,14 +16,12 @@ It also removes the weights of files that are gone.
 
   --last-run  run nothing, and record the files that passed in the last run of .ci/run`;
 
-/** Each tier runs on the Node.js that it has in the gate. */
 function measure(paths) {
   buildIfStale(process.cwd());
   const tiers = new Set(paths.map(tierOf));
   for (const tier of tiers) {
     rmSync(join(RESULTS, `${tier}.json`), { force: true });
-    const node = tier === 'quick' ? [] : ['scripts/shipped-node.mjs', 'node'];
-    const words = [...node, 'scripts/run-tests.mjs', tier, ...paths.filter((path) => tierOf(path) === tier)];
+    const words = ['scripts/run-tests.mjs', tier, ...paths.filter((path) => tierOf(path) === tier)];
     spawnSync(process.execPath, words, { stdio: 'inherit', env: { ...process.env, CI: 'true' } });
   }
   return readResults(RESULTS, [...tiers]);

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -70,4 +70,14 @@ test('launchers that come while another one ends never build at the same time, a
   const exits = await Promise.all(children.map((child) => once(child, 'exit')));
   expect(exits).toEqual(children.map(() => [0, null]));
   expect(readFileSync(join(root, 'notes'), 'utf8')).toBe('<>'.repeat(1500));
+});
+
+test('an older Node.js is refused in one sentence', () => {
+  const older = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.1.0' })`;
+  const launcher = join(import.meta.dirname, '../packages/cli/bin/reknit.mjs');
+  expect(spawnSync(process.execPath, ['--import', older, launcher, '--version'], { encoding: 'utf8' })).toMatchObject({
+    status: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/^reknit: this is Node\.js 24\.1\.0, and Reknit needs 26 or newer; .*\n$/),
+  });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Calls } from '../src/http2/calls.js';
 import { Flag, FrameType, frame, readU32, Setting, windowUpdate } from '../src/http2/frames.js';
@@ -55,9 +55,9 @@ function open(count: number): { calls: Calls; replies: (readonly [number, number
   return { calls, replies };
 }
 
-test('however the bytes are cut, the replies are the same', () => {
+test('however the bytes are cut, the replies are the same', async () => {
   const stream = Buffer.concat([accepted(3, 20), refused(1), setting(Setting.maxConcurrentStreams, 7), accepted(5, 300)]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: stream.length })), (cuts) => {
       const { calls, replies } = open(3);
       const shared = Buffer.alloc(stream.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseCpuSeconds, parseStolenSeconds, parseWaitedSeconds } from '../src/cluster/proc.js';
 import { Histogram } from '../src/load/histogram.js';
@@ -11,9 +11,9 @@ import { type Evidence, faultOf } from '../src/suites/verify.js';
 const exact = (values: readonly number[], share: number): number =>
   [...values].sort((left, right) => left - right)[Math.max(1, Math.ceil(share * values.length)) - 1]!;
 
-test('a percentile of the histogram is the exact one, or up to a 64th above it', () => {
+test('a percentile of the histogram is the exact one, or up to a 64th above it', async () => {
   const values = fc.array(fc.integer({ min: 0, max: 0x7fff_ffff }), { minLength: 1, maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.double({ min: 0, max: 1, noNaN: true }), (list, share) => {
       const histogram = new Histogram();
       for (const value of list) histogram.add(value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Flag, FRAME_HEADER_BYTES, FrameType, frame, readU32, windowUpdate } from '../src/http2/frames.js';
 import { Streams } from '../src/http2/streams.js';
@@ -32,10 +32,10 @@ function open(): { streams: Streams; messages: (readonly [number, string])[]; en
   return { streams, messages, ended, pongs };
 }
 
-test('messages come out whole and in order, however they are cut into frames and reads', () => {
+test('messages come out whole and in order, however they are cut into frames and reads', async () => {
   const texts = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
   const cut = fc.integer({ min: 1, max: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, cut, cut, (list, frameSize, readSize) => {
       const { streams, messages } = open();
       const stream = streams.open('/a.B/C');

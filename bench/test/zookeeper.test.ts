@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { keyAt, valueAt } from '../src/load/requests.js';
 import { parseStatus } from '../src/zookeeper/control.js';
@@ -19,9 +19,9 @@ function open(prelude?: Uint8Array): { session: Session; replies: (readonly [num
   return { session, replies };
 }
 
-test('however the bytes are cut, replies belong to the requests in their order, and errors are refusals', () => {
+test('however the bytes are cut, replies belong to the requests in their order, and errors are refusals', async () => {
   const stream = Buffer.concat([reply(2, 0, 'yes'), reply(2, -110), reply(2, 0, 'again')]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: stream.length })), (cuts) => {
       const { session, replies } = open();
       for (const at of [10, 20, 30]) session.call(Uint8Array.of(1), at);

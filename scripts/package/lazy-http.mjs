@@ -1,4 +1,4 @@
-// Keeps undici out of the processes that never fetch. An `import` of node:http reads all its exports, and from Node.js 22 on three of
+// Keeps undici out of the processes that never fetch. An `import` of node:http reads all its exports, and three of
 // them load undici. The bundles therefore take the module as `require` would.
 const ID = '\0lazy-http';
 

@@ -108,6 +108,6 @@ export async function runSuite(suite, { words = [], only, onFile } = {}) {
     ...words,
   ]);
   process.exitCode = undefined;
-  await startVitest('test', only ?? filter, { ...options, reporters: [new WithoutFiles({ summary: false }), recorder] });
+  await startVitest(only ?? filter, { ...options, reporters: [new WithoutFiles({ summary: false }), recorder] });
   return { files: recorder.files, looseErrors: recorder.looseErrors, passed: (process.exitCode ?? 0) === 0 };
 }

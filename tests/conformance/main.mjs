@@ -61,7 +61,7 @@ if (flags.endpoint !== undefined) {
 }
 const { startVitest } = await import('vitest/node');
 const files = flags.endpoint === undefined ? 'tests/conformance/' : 'tests/conformance/peer.test.ts';
-const vitest = await startVitest('test', [files], { mode: 'gate', run: true, env, testNamePattern: flags.only });
+const vitest = await startVitest([files], { mode: 'gate', run: true, env, testNamePattern: flags.only });
 if (process.exitCode) process.exit(1);
 const passed = vitest.state.getTestModules().flatMap((module) => [...module.children.allTests('passed')]);
 if (passed.length === 0) exit(2, 'No check ran. Try another pattern for --only.');

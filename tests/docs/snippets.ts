@@ -30,7 +30,7 @@ const markdownBelow = (folder: string): readonly string[] =>
 
 /** The pages that the package ships. */
 export const manualPages = (): readonly string[] => [
-  ...['README.md', 'README.zh-CN.md', 'SECURITY.md', 'packages/client/README.md', 'packages/hashring/README.md'],
+  ...['README.md', 'README.zh-CN.md', 'CHANGELOG.md', 'SECURITY.md', 'packages/client/README.md', 'packages/hashring/README.md'],
   ...markdownBelow('docs'),
   ...readdirSync(join(root, 'examples'))
     .map((name) => `examples/${name}/README.md`)

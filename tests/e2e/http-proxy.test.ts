@@ -18,7 +18,7 @@ dns.lookup = (name, ...rest) => name.endsWith('outside.test')
   ? setImmediate(rest.at(-1), Object.assign(new Error(name), { code: 'ENOTFOUND' }))
   : lookup(name.endsWith('.test') ? '127.0.0.1' : name, ...rest);`;
 
-/** Node.js 24 then sends `fetch` through the proxy by itself. It refuses to start unless each variable has a scheme. */
+/** Node.js then sends `fetch` through the proxy by itself. It refuses to start unless each variable has a scheme. */
 function letNodeUseProxy() {
   Object.assign(site.environment, { NODE_USE_ENV_PROXY: '1', http_proxy: site.environment.https_proxy });
 }

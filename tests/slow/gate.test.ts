@@ -27,8 +27,7 @@ const STAND_INS = {
     if [ "$1" = cit ]; then call "cit, ignore-scripts=$npm_config_ignore_scripts" && script test; else script "$2" "$4"; fi`,
   node: `
     case $1 in
-      scripts/shipped-node.mjs) shift; NODE=shipped exec "$@" ;;
-      scripts/run-tests.mjs) name=$2; shift 2; echo "\${NODE:-own} $*" > "$name.words"; suite "$name" ;;
+      scripts/run-tests.mjs) name=$2; shift 2; echo "$*" > "$name.words"; suite "$name" ;;
       scripts/gate-files.mjs) cd '${ROOT}' && exec '${process.execPath}' "$@" ;;
       scripts/sum-results.mjs) exec '${process.execPath}' "$@" ;;
     esac`,
@@ -48,7 +47,7 @@ interface Run {
   readonly lastLine: string | undefined;
   readonly output: string;
   readonly calls: readonly string[];
-  /** Which Node.js has run a suite, and then its arguments. */
+  /** The arguments of a suite. */
   wordsOf(suite: string): string[];
 }
 
@@ -78,7 +77,7 @@ async function filesOf(run: Run): Promise<string[]> {
   for (const suite of testSteps(run)) {
     const [mode, ...project] = suite.split(':');
     const filters = run.wordsOf(suite).filter((word) => word.endsWith('.test.ts'));
-    const vitest = await createVitest('test', { root: ROOT, mode, project, watch: false });
+    const vitest = await createVitest({ root: ROOT, mode, project, watch: false });
     try {
       files.push(...(await vitest.globTestSpecifications(filters)).map(({ moduleId }) => relative(ROOT, moduleId)));
     } finally {
@@ -95,11 +94,10 @@ const filesOfTiers = (...tiers: string[]): string[] =>
     .filter((path) => tiers.includes(tierOf(path)))
     .sort();
 
-test('the gate calls npm cit without install scripts, runs the linters, and runs the other tests on the shipped Node.js', () => {
+test('the gate calls npm cit without install scripts, and runs the linters and the other tests', () => {
   const run = runGate();
   expect(run).toMatchObject({ status: 0, lastLine: '3 passed, 0 failed' });
   expect(run.calls).toEqual(expect.arrayContaining(['cit, ignore-scripts=true', 'lint', 'knip', 'apt-get install']));
-  expect(testSteps(run).map((suite) => run.wordsOf(suite)[0])).toEqual(['shipped', 'shipped', 'own']);
 });
 
 test('the gate runs the quick tier and what --list prints, and counts the files that were not drawn', async () => {

@@ -1,7 +1,7 @@
 // A migration never goes backwards, with production agents in virtual time. It may run on every host, and begins on b.
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { askAgent } from '@reknit/operations/cluster';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { searchSize } from '../support/search-size.js';
 import { inFleet, migrated, type VirtualFleet } from '../support/virtual-fleet.js';
@@ -222,7 +222,7 @@ const deployUnderFaults = (seed, oncePerFleet, rounds) =>
   );
 
 test('versions begin in the order of their deploys, wherever a fault hits', { timeout: 3_600_000 }, () =>
-  fc.assert(fc.asyncProperty(fc.nat(), fc.boolean(), fc.array(round, { minLength: 3, maxLength: 4 }), deployUnderFaults), {
+  fc.assert(fc.property(fc.nat(), fc.boolean(), fc.array(round, { minLength: 3, maxLength: 4 }), deployUnderFaults), {
     endOnFailure: true,
     ...searchSize<object>({ short: { numRuns: 2, seed: 1 }, long: { numRuns: 60 } }),
   }),

@@ -7,7 +7,7 @@ import { createRedactor, parseDuration, parseLenientDuration } from '@reknit/bas
 import { fillIn, variablesIn } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
 import { parseSample, parseThreshold, samplesNamed } from '@reknit/recovery';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sanitize } from '../../packages/cli/src/output/sanitize.js';
 import { wrap } from '../../packages/cli/src/output/table.js';
@@ -127,10 +127,10 @@ test('a line of metrics that is too long is skipped, and a metric with too many 
   expect(samplesNamed('up 1\n'.repeat(100_001), 'up').tooMany).toBe(true);
 });
 
-test.each(Object.entries(READERS))('a %s is read in linear time, whatever stands in it', (_, [read, pieces, runs = 40]) => {
+test.each(Object.entries(READERS))('a %s is read in linear time, whatever stands in it', async (_, [read, pieces, runs = 40]) => {
   const unit = fc.array(fc.constantFrom(...pieces), { minLength: 1, maxLength: 4 }).map((parts) => parts.join(''));
   const lead = fc.constantFrom('', ...pieces);
-  fc.assert(
+  await fc.assert(
     fc.property(lead, unit, lead, (before, repeated, after) => {
       const text = (length: number): string => before + repeated.repeat(length / repeated.length) + after;
       const shortMs = Math.min(...[1, 2, 3].map(() => timed(() => void read(text(SHORT)))));

@@ -1,6 +1,6 @@
 // Values that are large enough for their checksum to be carried, the damage that tests do to them, and a count of what is read.
 import { CARRIED_BYTES_MIN, crc32c, rememberCrc32c, useNativeCrc32c } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** No byte is zero, so that a zeroed sector always differs. */
 export function patternOf(length: number, seed: number): Uint8Array {

@@ -6,7 +6,7 @@ import { atEnd } from './scratch.js';
 export async function listenOnLoopback(server: Server & { closeAllConnections?(): void }): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   atEnd(() => {
-    // On Node.js 24 an HTTP/2 server does not return itself from `close`.
+    // An HTTP/2 server does not return itself from `close`.
     server.close();
     server.closeAllConnections?.();
   });

@@ -1,7 +1,7 @@
 // An older version of Reknit, as it was released: its sources from the history of this checkout, built once, beside the dependencies that are
 // installed here.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { withLock } from '../../packages/cli/bin/build-if-stale.mjs';
@@ -31,6 +31,9 @@ function unpack(commit: string, home: string): void {
   const archive = execFileSync('git', ['archive', commit], { cwd: ROOT, maxBuffer: 1024 ** 3 });
   execFileSync('tar', ['-x', '-C', unfinished], { input: archive });
   linkDependencies(unfinished);
+  // It was checked against the types of its own libraries, which have changed since.
+  const settings = join(unfinished, 'tsconfig.base.json');
+  writeFileSync(settings, readFileSync(settings, 'utf8').replace('"strict": true', '"strict": true, "noCheck": true'));
   renameSync(unfinished, home);
 }
 

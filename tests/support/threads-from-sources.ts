@@ -13,7 +13,7 @@ export const threadsFromSources: Plugin = {
   enforce: 'pre',
   // The thread's file is made anew for each run.
   configureVitest: (context) =>
-    context.experimental_defineCacheKeyGenerator(({ sourceCode }) => (PROGRAM.test(sourceCode) ? false : undefined)),
+    context.defineCacheKeyGenerator(({ sourceCode }) => (PROGRAM.test(sourceCode) ? false : undefined)),
   async transform(code, id) {
     const [whole, name] = PROGRAM.exec(code) ?? [];
     if (whole === undefined || !/\/packages\/(drivers|etcd-snapshot|host)\/src\//.test(id)) return undefined;
@@ -21,9 +21,7 @@ export const threadsFromSources: Plugin = {
     await build({
       input: join(dirname(id), `${name}.ts`),
       platform: 'node',
-      // It has a binary beside it. A thread that does not find it computes its checksums in JavaScript.
-      external: ['@node-rs/crc32'],
-      transform: { target: 'node20' },
+      transform: { target: 'node26' },
       resolve: { conditionNames: ['source', 'node', 'import'] },
       output: { file, format: 'esm', codeSplitting: false },
       logLevel: 'silent',

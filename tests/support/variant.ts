@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** One weighted choice for `fc.oneof`: a record with this `kind` and these fields. */
 export function variant<const Kind extends string, Fields>(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Schedule } from '../../src/load/schedule.js';
 
@@ -16,9 +16,9 @@ test('nothing is due before its time', () => {
   expect(takeAll(schedule, 1100)).toEqual([1100]);
 });
 
-test('however late and unevenly one looks, the same requests come due at the same moments', () => {
+test('however late and unevenly one looks, the same requests come due at the same moments', async () => {
   const pauses = fc.array(fc.double({ min: 0, max: 5000, noNaN: true }), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(pauses, fc.integer({ min: 1, max: 20_000 }), (list, perSecond) => {
       const [often, once] = [new Schedule(7, perSecond), new Schedule(7, perSecond)];
       let now = 7;

@@ -1,4 +1,4 @@
-// Declares globals that every JavaScript platform has and the ES2023 library omits.
+// Declares globals that every JavaScript platform has and the ES2025 library omits.
 interface TextEncoder {
   encode(text: string): Uint8Array;
 }

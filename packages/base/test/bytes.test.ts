@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ByteReader,
@@ -20,8 +20,8 @@ describe('crc32c', () => {
     expect(crc32c(utf8Encode('123456789'))).toBe(0xe3069283);
   });
 
-  it('continued over a split equals the checksum of the whole', () => {
-    fc.assert(
+  it('continued over a split equals the checksum of the whole', async () => {
+    await fc.assert(
       fc.property(bytes, fc.nat(), (whole, at) => {
         const cut = whole.length === 0 ? 0 : at % whole.length;
         expect(crc32c(whole.subarray(cut), crc32c(whole.subarray(0, cut)))).toBe(crc32c(whole));
@@ -31,9 +31,9 @@ describe('crc32c', () => {
 
   const seed = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 
-  it('follows for another seed without the bytes', () => {
+  it('follows for another seed without the bytes', async () => {
     const lengths = fc.oneof(fc.nat(40), fc.nat(300_000));
-    fc.assert(
+    await fc.assert(
       fc.property(lengths, seed, seed, (length, first, second) => {
         const some = new Uint8Array(length).fill(first);
         expect(reseededCrc32c(crc32c(some, first), length, first, second)).toBe(crc32c(some, second));
@@ -41,8 +41,8 @@ describe('crc32c', () => {
     );
   });
 
-  it('is recognised at the end of its bytes, unless a bit has flipped', () => {
-    fc.assert(
+  it('is recognised at the end of its bytes, unless a bit has flipped', async () => {
+    await fc.assert(
       fc.property(bytes, seed, fc.nat(), (body, given, bit) => {
         const whole = new ByteWriter().raw(body).u32(crc32c(body, given)).view();
         expect(endsWithCrc32c(whole, given)).toBe(true);
@@ -54,16 +54,16 @@ describe('crc32c', () => {
 });
 
 describe('binary strings', () => {
-  it('give back the bytes they were made of', () => {
-    fc.assert(
+  it('give back the bytes they were made of', async () => {
+    await fc.assert(
       fc.property(bytes, (value) => {
         expect(fromBinaryString(toBinaryString(value))).toEqual(value);
       }),
     );
   });
 
-  it('order as their bytes do', () => {
-    fc.assert(
+  it('order as their bytes do', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 4 }), fc.uint8Array({ maxLength: 4 }), (left, right) => {
         const [a, b] = [toBinaryString(left), toBinaryString(right)];
         expect(Math.sign(compareBytes(left, right))).toBe(a < b ? -1 : a > b ? 1 : 0);
@@ -77,8 +77,8 @@ describe('byte codec', () => {
     expect(new ByteReader(new ByteWriter().string('\ufeffroot').copy()).string()).toBe('\ufeffroot');
   });
 
-  it('reads back what was written, growing as needed', () => {
-    fc.assert(
+  it('reads back what was written, growing as needed', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.string(), bytes, fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (number, text, raw, big) => {
         const writer = new ByteWriter(1)
           .u8(7)

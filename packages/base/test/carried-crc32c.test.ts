@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checksummedRuns, patternOf, sumOf } from '../../../tests/support/large-bytes.js';
 import { carriedCrc32c, crc32c, rememberCrc32c } from '../src/index.js';
@@ -13,9 +13,9 @@ const place = fc.oneof(
 const stretch = fc.tuple(place, place).map((ends) => [Math.min(...ends), Math.max(...ends)] as const);
 
 describe('a carried checksum', () => {
-  it('equals the computed one for any view, inside, across or beside the remembered ones', () => {
+  it('equals the computed one for any view, inside, across or beside the remembered ones', async () => {
     const remembered = fc.array(fc.tuple(stretch, seed), { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(remembered, fc.array(stretch, { maxLength: 4 }), seed, (runs, others, given) => {
         const bytes = patternOf(160 * KIB, given);
         const views = others.map((ends) => bytes.subarray(...ends));

@@ -1,5 +1,5 @@
 import { parseEnv } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type EnvFileError, parseEnvFile } from '../src/index.js';
 
@@ -34,7 +34,7 @@ function releasedCredentials(text: string) {
   return env;
 }
 
-test('credentials are read as the released version reads them', () => {
+test('credentials are read as the released version reads them', async () => {
   const piece = fc.constantFrom(
     'A=',
     '\nB=',
@@ -53,7 +53,7 @@ test('credentials are read as the released version reads them', () => {
     '\r\n',
     '\\n',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 7 }), (pieces) => {
       for (const text of [pieces.join(''), `A=${pieces.join('')}`])
         expect(outcome(text, 'credentials')).toEqual(releasedCredentials(text));
@@ -62,9 +62,9 @@ test('credentials are read as the released version reads them', () => {
   );
 });
 
-test('a quoted value of a program means what it means to Node.js', () => {
+test('a quoted value of a program means what it means to Node.js', async () => {
   const text = fc.array(fc.constantFrom('x', ' ', '#', '\\', 'n', '\n', '$', '=', '`'), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('"', "'"), text, (quote, pieces) => {
       const line = `A=${quote}${pieces.join('')}${quote}`;
       expect(outcome(line, 'program')).toEqual({ ...parseEnv(line) });

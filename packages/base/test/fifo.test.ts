@@ -1,10 +1,10 @@
 import { Fifo } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-it('behaves like an array that is shifted', () => {
+it('behaves like an array that is shifted', async () => {
   const actions = fc.array(fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'replace', 'drain'), { size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (steps) => {
       const [fifo, model] = [new Fifo<number>(), [] as number[]];
       for (const [at, step] of steps.entries()) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { printable, printableJson } from '../src/printable.js';
 
@@ -23,8 +23,8 @@ const text = fc.string({
   ),
 });
 
-test('no order for a terminal is left in a text, nor in JSON, which means the same', () => {
-  fc.assert(
+test('no order for a terminal is left in a text, nor in JSON, which means the same', async () => {
+  await fc.assert(
     fc.property(text, fc.constantFrom(undefined, 2), (any, indent) => {
       const json = printableJson({ [any]: [any] }, indent);
       expect(printable(any)).not.toMatch(ORDER);

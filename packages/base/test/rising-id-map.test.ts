@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RisingIdMap } from '../src/rising-id-map.js';
 
@@ -7,8 +7,8 @@ const steps = fc.array(fc.tuple(fc.constantFrom('add', 'add', 'delete', 'delete'
   size: 'max',
 });
 
-test('behaves like a Map, also for a walk during which it changes', () => {
-  fc.assert(
+test('behaves like a Map, also for a walk during which it changes', async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       const [map, model] = [new RisingIdMap<{ id: number }>(), new Map<number, { id: number }>()];
       let [walk, modelWalk] = [map.values(), model.values()];

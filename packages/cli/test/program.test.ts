@@ -97,7 +97,7 @@ test.each([
 test.each([
   ['scale web=3', 'write  reknit scale web 3'],
   ['scale web --replicas=3', 'as in  reknit scale web 3'],
-  ['up reknit.yaml', 'but got 1; name the file with  -f reknit.yaml'],
+  ['up reknit.yaml', 'but got 1: reknit.yaml; name the file with  -f reknit.yaml'],
   ['apply prod.yml', 'name the file with  -f prod.yml'],
   ['logs --tail 20 web', 'use  -n N'],
   ['logs --tail=20', 'use  -n N'],

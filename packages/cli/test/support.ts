@@ -1,5 +1,5 @@
-import picocolors from 'picocolors';
 import type { LoadVerdict } from '../../drill/src/load/checked-load.js';
+import { createPaint } from '../src/output/sanitize.js';
 import type { Terminal } from '../src/output/terminal.js';
 
 export interface Recorded extends Terminal {
@@ -10,7 +10,7 @@ export function recordingTerminal(width: number = 100): Recorded {
   const lines: string[] = [];
   return {
     lines,
-    paint: picocolors.createColors(false),
+    paint: createPaint(false),
     width,
     interactive: false,
     line: (text = '') => void lines.push(text),

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { pad, renderTable, wrap } from '../src/output/table.js';
 import { visibleLength } from '../src/output/terminal.js';
 
 const words = fc.array(fc.stringMatching(/^[a-z]{1,12}$/), { minLength: 1, maxLength: 30 });
 
-test('wrapping keeps every word in order, and no line is too long unless one word is', () => {
-  fc.assert(
+test('wrapping keeps every word in order, and no line is too long unless one word is', async () => {
+  await fc.assert(
     fc.property(words, fc.integer({ min: 5, max: 60 }), (text, width) => {
       const lines = wrap(text.join(' '), width, '  ');
       expect(lines.flatMap((line) => line.trim().split(' '))).toEqual(text);
@@ -48,7 +48,7 @@ test('a table that is too wide continues below with its first column, and notes 
   ]);
 });
 
-test('a table fits 60 columns and loses no word', () => {
+test('a table fits 60 columns and loses no word', async () => {
   const cell = fc.stringMatching(/^[a-z]{1,24}$/);
   const row = fc.tuple(
     cell,
@@ -57,7 +57,7 @@ test('a table fits 60 columns and loses no word', () => {
     cell,
     words.map((text) => text.join(' ')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(row, { minLength: 1 }), fc.constantFrom('', 'E'), (rows, lastTitle) => {
       const lines = renderTable(['A', 'B', 'C', 'D', lastTitle], rows, '  ', 60);
       expect(lines.filter((line) => line.length > 60)).toEqual([]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry, Index, Round, StoreEffect } from '../src/index.js';
 import { LogTail } from '../src/log-tail.js';
@@ -102,8 +102,8 @@ function readAll(tail: LogTail, after: number): Entry[] {
 }
 
 describe('the log joined from disk and memory', () => {
-  it('reads as one log whatever is stored, under way, truncated or released, and never calls durable what is not', () => {
-    fc.assert(
+  it('reads as one log whatever is stored, under way, truncated or released, and never calls durable what is not', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
         const model = new Model();
         for (const step of commands) {

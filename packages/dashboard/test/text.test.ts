@@ -8,7 +8,7 @@ import { readLogLine } from '../src/text/log-line.js';
 import { ringCaption } from '../src/text/ring-caption.js';
 import { t } from '../src/text/translate.js';
 
-// Node.js 20 has no `navigator`.
+// The language of Node.js is that of the machine.
 vi.hoisted(() => vi.stubGlobal('navigator', { language: 'en-US' }));
 
 test.each(['web', 'a/b?c=d#e', '100%', '<b>名</b> &'])('the name %s survives an address', (name) => {

@@ -3,7 +3,7 @@ import type { IncidentRow, Overview } from '@reknit/operations/dashboard-api';
 import { expect, test, vi } from 'vitest';
 import { incidentOf, repairOf, workOn } from '../src/verdict.js';
 
-// Node.js 20 has no `navigator`.
+// The language of Node.js is that of the machine.
 vi.hoisted(() => vi.stubGlobal('navigator', { language: 'en-US' }));
 
 const row = (subject: string, kind: string) => ({ id: `${subject}-id`, subject, phase: { kind } }) as IncidentRow;

@@ -1,6 +1,6 @@
 // The expected texts in this file are what etcd 3.6 answers to the same requests.
 import { MalformedBytesError, utf8Encode } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as api from '../src/index.js';
 import { decodeBase64View, encodeBase64 } from '../src/json/base64.js';
@@ -91,9 +91,9 @@ test('deep nesting is refused before it exhausts the stack', () => {
   expect(() => parse('kv/put', '['.repeat(100_000))).toThrow('exceeded max depth');
 });
 
-test('the scanner accepts the objects that JSON.parse accepts', () => {
+test('the scanner accepts the objects that JSON.parse accepts', async () => {
   const damage = fc.constantFrom('', '"', '\\', ',', '}', ']', '-', '.', 'e', '0', '\n', 'u', ':');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.nat(), damage, (json, place, character) => {
       const at = place % (json.length + 1);
       const text = `{"a":${json.slice(0, at)}${character}${json.slice(at)}}`;
@@ -111,8 +111,8 @@ test('the scanner accepts the objects that JSON.parse accepts', () => {
   );
 });
 
-test("base64 agrees with Node's", () => {
-  fc.assert(
+test("base64 agrees with Node's", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       expect(encodeBase64(bytes)).toBe(Buffer.from(bytes).toString('base64'));
       for (const kind of ['base64', 'base64url'] as const) {

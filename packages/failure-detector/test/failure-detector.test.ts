@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FailureDetector } from '../src/failure-detector.js';
 
@@ -63,9 +63,9 @@ test('the next sign of life withdraws a suspicion', () => {
   expect(scene.takeChanges()).toEqual([]);
 });
 
-test('whoever keeps within its interval and the acceptable pause is never suspected', () => {
+test('whoever keeps within its interval and the acceptable pause is never suspected', async () => {
   const gaps = fc.array(fc.integer({ min: 1, max: (INTERVAL + 3 * INTERVAL) / TICK }), { minLength: 1, maxLength: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, (ticks) => {
       const scene = new Scene(['a']);
       for (const gap of ticks) {
@@ -81,8 +81,8 @@ test('whoever keeps within its interval and the acceptable pause is never suspec
   );
 });
 
-test('a stall of the observer itself accuses nobody, however long it is', () => {
-  fc.assert(
+test('a stall of the observer itself accuses nobody, however long it is', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 100_000 }), { minLength: 1, maxLength: 20 }), (stalls) => {
       const scene = new Scene();
       for (const stall of stalls) {
@@ -174,9 +174,9 @@ test('who is forgotten, or was never watched, is neither suspected nor heard', (
   expect(scene.detector.phi('c', scene.now)).toBe(0);
 });
 
-test('who checks only when it is quiet no longer suspects as soon as who checks all the time, and no sooner', () => {
+test('who checks only when it is quiet no longer suspects as soon as who checks all the time, and no sooner', async () => {
   const gaps = fc.array(fc.integer({ min: 30, max: 90 }), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, (pauses) => {
       const often = new FailureDetector<string>({ interval: INTERVAL, checkEvery: 1 }, 0);
       const seldom = new FailureDetector<string>({ interval: INTERVAL, checkEvery: 1 }, 0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OwnClock } from '../src/own-clock.js';
 
@@ -19,8 +19,8 @@ test('own time stands still from the moment when a tick is overdue', () => {
   expect(clock.lost).toBe(480);
 });
 
-test('own time neither jumps nor runs backwards, whatever the ticks do', () => {
-  fc.assert(
+test('own time neither jumps nor runs backwards, whatever the ticks do', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.integer({ min: 0, max: 300 })), { maxLength: 200 }), (steps) => {
       const clock = new OwnClock(10, 5, 0);
       let now = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PhiAccrual, type PhiOptions } from '../src/phi-accrual.js';
 
@@ -21,10 +21,10 @@ test('phi is the formula of the paper: minus the decimal logarithm of the normal
   expect(accrual.phi(at + 160, 40)).toBeCloseTo(-Math.log10(0.1586552539), 5);
 });
 
-test('phi never falls while the silence lasts, and stays finite for a year', () => {
+test('phi never falls while the silence lasts, and stays finite for a year', async () => {
   const gaps = fc.array(fc.integer({ min: 0, max: 400 }), { maxLength: 150 });
   const steps = fc.array(fc.integer({ min: 0, max: 10_000 }), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, steps, (before, waits) => {
       const { accrual, at } = heardAfter(before);
       let now = at;

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecentQuantile } from '../src/index.js';
 
-test('as many values as the share says are not above it, but for the worst one, and it is one of them', () => {
-  fc.assert(
+test('as many values as the share says are not above it, but for the worst one, and it is one of them', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.nat(1000), { minLength: 1, maxLength: 40 }),
       fc.double({ min: 0.01, max: 1, noNaN: true }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type CountedVote, countVotes, VoteBox, type Witness, type WitnessVote } from '../src/index.js';
 
@@ -8,8 +8,8 @@ const vote = (of: Witness, said: CountedVote['vote']): CountedVote => ({ ...of, 
 describe('a verdict', () => {
   const said = fc.constantFrom<CountedVote['vote']>('up', 'down', 'stale');
 
-  test('is a strict majority of all hosts that were expected to speak', () => {
-    fc.assert(
+  test('is a strict majority of all hosts that were expected to speak', async () => {
+    await fc.assert(
       fc.property(fc.array(said, { minLength: 1, maxLength: 9 }), (all) => {
         const expected = all.map((_, host) => witness(host));
         const { verdict, up, down, stale } = countVotes(

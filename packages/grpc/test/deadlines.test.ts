@@ -1,6 +1,6 @@
 // Deadlines under clocks that the tests move: the loop may stand still at any moment, for any time.
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type CallContext, Deadlines, type Method, TICK_MS, Ticker } from '../src/index.js';
 import { BLOCK, field, GREETING, headers, PATH } from './framed-peer.js';
@@ -8,11 +8,11 @@ import { deferred, serve } from './support.js';
 
 const COMPLETE = [...field(':authority', 'test'), ...BLOCK];
 
-test('a deadline never fires early, whatever the loop did; in time the wheel is two ticks late at most', () => {
+test('a deadline never fires early, whatever the loop did; in time the wheel is two ticks late at most', async () => {
   const set = fc.record({ kind: fc.constant('set' as const), delay: fc.nat(30_000), cleared: fc.boolean() });
   const pass = fc.record({ kind: fc.constant('pass' as const), time: fc.oneof(fc.nat(25), fc.nat(40_000)) });
   const turn = fc.record({ kind: fc.constant('turn' as const) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1_000_000), fc.array(fc.oneof(set, pass, turn), { maxLength: 60 }), (start, steps) => {
       let now = start / 7;
       const deadlines = new Deadlines(() => now);

@@ -1,6 +1,6 @@
 // A service whose `send` returned false stops until `onDrain`, so a lost call would silence a watch for ever.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Method, StreamReply } from '../src/index.js';
 import { data, dataOf, GREETING, headers, newPeer, request, windowUpdate } from './framed-peer.js';
@@ -41,14 +41,14 @@ test('the drain follows when one read holds a window update and a request whose 
   expect(service.waits).toBe(false);
 });
 
-test('no service still waits once its client has read everything', () => {
+test('no service still waits once its client has read everything', async () => {
   const size = fc.constantFrom(10, 20_000, 70_000, 300_000);
   const step = fc.oneof(
     fc.record({ read: fc.array(fc.oneof(size.map(ask), size.map(grant)), { minLength: 1, maxLength: 3 }) }),
     fc.record({ event: size }),
     fc.record({ socketHasRoom: fc.boolean() }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 10 }), (steps) => {
       const { service, method } = answering();
       let hasRoom = true;

@@ -1,6 +1,6 @@
 // The parts without a socket: splitting, header values, and that a call ends once.
 import { InvariantError } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Call, type CallWire } from '../src/call.js';
 import { Deadlines } from '../src/deadlines.js';
@@ -11,10 +11,10 @@ import { MethodTable } from '../src/method-table.js';
 import { RequestBudget } from '../src/request-budget.js';
 import { prefixed } from './support.js';
 
-test('messages come out as they went in, however the bytes are cut', () => {
+test('messages come out as they went in, however the bytes are cut', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
   const cuts = fc.array(fc.nat(400), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, cuts, (sent, at) => {
       const bytes = Buffer.concat(sent.map((message) => prefixed(message)));
       const received: Uint8Array[] = [];
@@ -38,8 +38,8 @@ test('timeouts of every unit are milliseconds; all else is malformed', () => {
   expect(['', '1', 'S', '-1S', '1.5S', '123456789S', '1s', ' 1S'].map(parseTimeout)).toEqual(Array(8).fill(undefined));
 });
 
-test('a status text survives its encoding and is plain ASCII', () => {
-  fc.assert(
+test('a status text survives its encoding and is plain ASCII', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (message) => {
       const encoded = encodeStatusMessage(message);
       expect(encoded).toMatch(/^[ -~]*$/);

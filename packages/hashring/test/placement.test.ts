@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { HASH_KINDS, type NodeSpec, placeAll, placeReplicas } from '../src/index.js';
 import { build, expectRefusal, inZones, keysNamed, nodesNamed } from './support.js';
@@ -49,8 +49,8 @@ describe.each(HASH_KINDS)('over %s', (kind) => {
   });
 });
 
-test('domains of any shape: each zone gets its even share, or all that it has', () => {
-  fc.assert(
+test('domains of any shape: each zone gets its even share, or all that it has', async () => {
+  await fc.assert(
     fc.property(topologies, ({ zones, replicas }) => {
       const nodes = nodesOf(zones);
       fc.pre(nodes.length >= replicas);
@@ -84,8 +84,8 @@ const parentOf = (name: string): string => name.split('/').slice(0, -1).join('/'
 
 test.each(['ring', 'rendezvous'] as const)(
   '%s: with zones to choose from, a node that joins or leaves changes at most one replica of a key, to or from itself',
-  (kind) => {
-    fc.assert(
+  async (kind) => {
+    await fc.assert(
       fc.property(topologies, fc.nat(), ({ zones, replicas }, chosen) => {
         const all = nodesOf(zones);
         const changing = all[chosen % all.length]!;

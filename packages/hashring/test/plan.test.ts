@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   BoundedLoads,
@@ -83,8 +83,8 @@ function expectNeverBelowQuorum({ from, plan }: Change, order: readonly number[]
   return voters;
 }
 
-test('a plan leads to its goal, and no state on the way is below a quorum', () => {
-  fc.assert(
+test('a plan leads to its goal, and no state on the way is below a quorum', async () => {
+  await fc.assert(
     fc.property(changes, fc.array(fc.nat(), { minLength: 3, maxLength: 3 }), (given, order) => {
       const change = changed(given);
       const voters = expectNeverBelowQuorum(change, order);
@@ -94,8 +94,8 @@ test('a plan leads to its goal, and no state on the way is below a quorum', () =
   );
 });
 
-test('one node that joins or leaves: the plan moves exactly the information-theoretic minimum', () => {
-  fc.assert(
+test('one node that joins or leaves: the plan moves exactly the information-theoretic minimum', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 4, max: 15 }), fc.constantFrom(1, 3), fc.boolean(), (count, replicas, joins) => {
       const before = ring(count);
       const after = joins ? before.with({ id: 'joiner' }) : before.without('node-2');
@@ -132,12 +132,12 @@ test('a replacement moves what it replaces; a join with a leave moves more', () 
   expect(planMovement(from!, both!).moved).toBeGreaterThan(held);
 });
 
-test('no placement with the same loads can be reached with fewer copies than the bound', () => {
+test('no placement with the same loads can be reached with fewer copies than the bound', async () => {
   const assignments = fc.array(fc.subarray(['a', 'b', 'c', 'd', 'e'], { minLength: 2, maxLength: 2 }), {
     minLength: 12,
     maxLength: 12,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(assignments, assignments, (before, after) => {
       const place = (ids: readonly (readonly string[])[]): Placement => ({
         version: 1,
@@ -192,8 +192,8 @@ test('a node that is emptied sends no more copies in a step than was allowed', (
   for (const { actions } of plan.steps) expect(actions.filter(({ kind }) => kind === 'copy').length).toBeLessThanOrEqual(2);
 });
 
-test('a plan that was stopped anywhere goes on from what was written down, to the same end', () => {
-  fc.assert(
+test('a plan that was stopped anywhere goes on from what was written down, to the same end', async () => {
+  await fc.assert(
     fc.property(changes, fc.nat(), (given, stop) => {
       const { from, to, plan } = changed(given);
       let progress = startPlan(plan);
@@ -209,8 +209,8 @@ test('a plan that was stopped anywhere goes on from what was written down, to th
   );
 });
 
-test('where progress was lost, the voters tell it: at most copies are done again', () => {
-  fc.assert(
+test('where progress was lost, the voters tell it: at most copies are done again', async () => {
+  await fc.assert(
     fc.property(changes, fc.nat(), (given, stop) => {
       const { from, plan } = changed(given);
       const done = { plan: plan.id, completed: stop % (plan.steps.length + 1) };

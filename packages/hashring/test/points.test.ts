@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { INDEX_SPAN, Points } from '../src/points.js';
 import { Ring } from '../src/ring.js';
@@ -6,9 +6,9 @@ import { Ring } from '../src/ring.js';
 const POSITION_MAX = 2 ** 32 - 1;
 const position = fc.oneof(fc.nat(POSITION_MAX), fc.nat(40), fc.constantFrom(0, 1, 2 ** 31 - 1, 2 ** 31, POSITION_MAX));
 
-test('the point found is the first at or after the position, for any points, owners and positions', () => {
+test('the point found is the first at or after the position, for any points, owners and positions', async () => {
   const points = fc.array(fc.record({ at: position, owner: fc.nat(4095) }), { minLength: 1, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       points,
       fc.integer({ min: 4096, max: 70_000 }),

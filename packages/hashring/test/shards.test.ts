@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hash64, hashTag, jump, shardOf, shardOfRange } from '../src/index.js';
 import { expectRefusal, keysNamed } from './support.js';
@@ -22,8 +22,8 @@ test('the shards of these keys never change', () => {
   `);
 });
 
-test('the shard is the jump hash of the tag, with each byte as one unit of the hashed text', () => {
-  fc.assert(
+test('the shard is the jump hash of the tag, with each byte as one unit of the hashed text', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 9000, size: 'max' }), fc.integer({ min: 1, max: 64 }), (key, shards) => {
       const { high, low } = hash64(Buffer.from(hashTag(key)).toString('latin1'));
       expect(shardOf(key, shards)).toBe(jump(high, low, shards));
@@ -60,10 +60,10 @@ test('a range has a shard if it is one key or lies within one tag', () => {
   expect(of('\0', '\0', 1)).toBe(0);
 });
 
-test('every key of a range with a shard belongs to that shard', () => {
+test('every key of a range with a shard belongs to that shard', async () => {
   const tail = fc.string({ unit: fc.constantFrom('a', '{', '}', '~', '|'), maxLength: 3 });
   let checked = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('{', '{a', '{a}'), fc.tuple(tail, tail, tail), (head, tails) => {
       const [first, key, end] = tails.map((each) => head + each).sort();
       const shard = shardOfRange(bytes(first!), bytes(end!), 64);

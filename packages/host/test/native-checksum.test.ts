@@ -1,25 +1,22 @@
 import { crc32c, crc32cOf, useNativeCrc32c } from '@reknit/base';
-import fc from 'fast-check';
-import { afterEach, expect, test, vi } from 'vitest';
-import { loadNativeChecksum } from '../src/native-checksum.js';
+import * as fc from 'fast-check';
+import { afterEach, expect, test } from 'vitest';
+import { useNativeChecksum } from '../src/native-checksum.js';
 
-afterEach(() => {
-  useNativeCrc32c(undefined);
-  vi.doUnmock('@node-rs/crc32');
-});
+afterEach(() => useNativeCrc32c(undefined));
 
 const BYTES = Uint8Array.from({ length: 200_000 }, (_, at) => Math.imul(at, 0x9e37_79b1) >>> 24);
 
-test('the binary and the tables agree at every offset, length and seed', async () => {
+test('zlib and the tables agree at every offset, length and seed', async () => {
   const lengths = fc.oneof(fc.nat(600), fc.nat(100_000));
-  const runs = fc.sample(fc.tuple(fc.nat(64), fc.nat(64), lengths, fc.integer({ min: -(2 ** 31), max: 2 ** 32 - 1 })), 300);
+  const runs = await fc.sample(fc.tuple(fc.nat(64), fc.nat(64), lengths, fc.integer({ min: -(2 ** 31), max: 2 ** 32 - 1 })), 300);
   const checksums = (): number[] =>
     runs.flatMap(([offset, from, length, seed]) => [
       crc32cOf(BYTES.subarray(offset), from, from + length, seed),
       crc32c(Buffer.from(BYTES.buffer, offset, length), seed),
     ]);
   const byTables = checksums();
-  expect(await loadNativeChecksum()).toBeUndefined();
+  useNativeChecksum();
   expect(checksums()).toEqual(byTables);
 });
 
@@ -29,14 +26,4 @@ test('only longer runs go to the native code', () => {
   crc32cOf(BYTES, 5, 45);
   crc32cOf(BYTES, 5, 517);
   expect(lengths).toEqual([512]);
-});
-
-test.each([
-  ['is missing', () => Promise.reject(new Error('Cannot find native binding'))],
-  ['computes something else', () => ({ crc32c: () => 7 })],
-])('the tables stay in use if the binary %s', async (_, library) => {
-  const expected = crc32c(BYTES);
-  vi.doMock('@node-rs/crc32', library);
-  expect(await loadNativeChecksum()).toBeTypeOf('string');
-  expect(crc32c(BYTES)).toBe(expected);
 });

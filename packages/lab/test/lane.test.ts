@@ -1,5 +1,5 @@
 import { type Protocol, protocols, raft } from '@reknit/consensus';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Fault, fault, inOrder } from '../src/model/faults.js';
 import { frameAt } from '../src/model/frames.js';
@@ -55,9 +55,9 @@ describe.each(Object.values(protocols))('under $name', (protocol) => {
     expect(past(fault(300, 'crash', 1))).toEqual(past());
   });
 
-  test('no faults break agreement, and a healed group commits again', () => {
+  test('no faults break agreement, and a healed group commits again', async () => {
     const repairs = [fault(901, 'heal'), ...MEMBERS.flatMap((id) => [fault(901, 'resume', id), fault(901, 'restart', id)])];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(1000), fc.array(anyFault, { maxLength: 60, size: 'max' }), (seed, faults) => {
         const script = { seed, faults: [...inOrder(faults), ...repairs, fault(1700, 'write')], duration: 1710 };
         const { violation, events } = runLane(protocol, script);

@@ -1,7 +1,7 @@
 // A compaction finds its removals by the index or by the records. Both must remove the same, and the second must finish whatever the
 // first has left.
 import { type MemoryPagesHome, memoryPagesHome } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CompactionJob } from '../src/compaction/compaction-job.js';
 import { isWorthScanningIndex } from '../src/compaction/scan-by-index.js';
@@ -74,8 +74,8 @@ const histories = fc.array(fc.tuple(fc.constantFrom('put', 'put', 'put', 'delete
   size: 'max',
 });
 
-test('the scan of the index removes what the scan of the records does, wherever it is interrupted and then resumed', () => {
-  fc.assert(
+test('the scan of the index removes what the scan of the records does, wherever it is interrupted and then resumed', async () => {
+  await fc.assert(
     fc.property(histories, fc.nat(), fc.nat(400), (history, at, writes) => {
       const [byRecords, byIndex, resumed] = [store(history), store(history), store(history)];
       const to = 1 + (at % byRecords.revision);

@@ -1,6 +1,6 @@
 // A put of a new key skips its look-up by a filter. It must never take a live key for a new one.
 import { type KeySpace, memoryPagesHome, type PagesHome } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, type MockInstance, test, vi } from 'vitest';
 import { KeyFilter } from '../src/key-filter.js';
 import { hashOfKey } from '../src/key-hash.js';
@@ -22,7 +22,7 @@ test('puts and deletions find exactly the keys that a plain set holds, while the
     count: fc.integer({ min: 300, max: 1500 }),
     after: fc.constantFrom('nothing', 'nothing', 'flush', 'flush', 'begin-flush', 'restart'),
   });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 12 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 8, maxLength: 12 }), async (steps) => {
     const home = memoryPagesHome();
     const live = new Set<string>();
     let space = openSpace(home);

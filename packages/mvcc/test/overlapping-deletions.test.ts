@@ -1,5 +1,5 @@
 import { memoryPagesHome } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ALL, granted, keysOf, opDelete, openSpace, opPut, positionAt, put, rangeOf } from './support/requests.js';
 
@@ -8,8 +8,8 @@ const KEYS = ['\0', 'a', 'a\0', 'a\0\0', 'b', 'c', 'l'.repeat(900), `${'l'.repea
 const key = fc.constantFrom(...KEYS);
 const operations = fc.array(fc.tuple(key, fc.oneof(key, key, fc.constantFrom('put', 'put', ''))), { maxLength: 12 });
 
-test('each deletion of a transaction finds what the operations before it have left', () => {
-  fc.assert(
+test('each deletion of a transaction finds what the operations before it have left', async () => {
+  await fc.assert(
     fc.property(operations, fc.boolean(), (steps, isFlushed) => {
       const space = openSpace(memoryPagesHome({ schedule: (run) => run() }));
       for (const each of KEYS) put(space, each, 'v');

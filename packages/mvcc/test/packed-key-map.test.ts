@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PackedKeyMap } from '../src/packed-key-map.js';
 
@@ -6,8 +6,8 @@ import { PackedKeyMap } from '../src/packed-key-map.js';
 const key = fc.array(fc.constantFrom('\0', '\x01', 'a', '\x80', '\xff'), { maxLength: 9 }).map((chars) => chars.join(''));
 const keys = (minLength: number) => fc.array(key, { minLength, maxLength: 1000, size: 'max' });
 
-test('holds what a map holds, in the order of bytes', () => {
-  fc.assert(
+test('holds what a map holds, in the order of bytes', async () => {
+  await fc.assert(
     fc.property(keys(0), key, (added, probe) => {
       const map = new PackedKeyMap();
       const model = new Map<string, number>();
@@ -22,8 +22,8 @@ test('holds what a map holds, in the order of bytes', () => {
   );
 });
 
-test('a walk goes on from its key, whatever is added or looked up between its steps', () => {
-  fc.assert(
+test('a walk goes on from its key, whatever is added or looked up between its steps', async () => {
+  await fc.assert(
     fc.property(keys(200), keys(200), (first, later) => {
       const map = new PackedKeyMap();
       const model = new Set(first);

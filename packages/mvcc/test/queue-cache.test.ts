@@ -1,6 +1,6 @@
 // A job reads a queue from the cache, and `range` by a plain scan. They must always agree.
 import { type KeySpace, memoryPagesHome, type RangeRequest } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { deleteOf, finish, granted, openSpace, opPut, put, rangeOf } from './support/requests.js';
 
@@ -54,7 +54,7 @@ test('a queue agrees with a scan, at earlier revisions and with keys that were c
     }),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 20 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 20 }), async (steps) => {
       const space = await usedQueue(20);
       for (const { puts, deleted, back, request } of steps) {
         putAll(space, puts);

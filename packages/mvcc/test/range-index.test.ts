@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { variant } from '../../../tests/support/variant.js';
 import { Interest } from '../src/watch/interest.js';
@@ -18,8 +18,8 @@ const interest = (): Interest =>
     previous: 'without-previous',
   });
 
-it('the ranges found for a key are those that hold it, whatever was added and removed before', () => {
-  fc.assert(
+it('the ranges found for a key are those that hold it, whatever was added and removed before', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const index = new RangeIndex();
       const ranges: { from: string; to: string | undefined; interest: Interest }[] = [];

@@ -1,6 +1,6 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { onTestFinished, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
 import { ReadAhead } from '../src/lmdb/read-ahead.js';
@@ -8,7 +8,7 @@ import { ReadAhead } from '../src/lmdb/read-ahead.js';
 const PAGE_BYTES = 4096;
 const PAGES = 100;
 
-test('gives each page its own bytes in any order, and refuses those that the file does not hold whole', () => {
+test('gives each page its own bytes in any order, and refuses those that the file does not hold whole', async () => {
   const directory = scratchDirectory();
   const content = Buffer.from(Uint8Array.from({ length: PAGES * PAGE_BYTES + 100 }, (_, at) => at + Math.floor(at / PAGE_BYTES)));
   writeFileSync(join(directory, 'pages'), content);
@@ -17,7 +17,7 @@ test('gives each page its own bytes in any order, and refuses those that the fil
     closeSync(file);
   });
   const steps = fc.array(fc.constantFrom(1, 1, 1, 1, 1, 1, 2, 3, 0, -1, 17, -40), { maxLength: 300, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (moves) => {
       const ahead = new ReadAhead(file);
       const page = Buffer.alloc(PAGE_BYTES);

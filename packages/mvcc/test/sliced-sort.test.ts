@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SlicedSort } from '../src/sliced-sort.js';
 
@@ -9,9 +9,9 @@ interface Item {
 
 const byRank = (left: Item, right: Item): number => left.rank - right.rank;
 
-it('a sliced sort comes to what a stable sort at once comes to, whatever the slices', () => {
+it('a sliced sort comes to what a stable sort at once comes to, whatever the slices', async () => {
   const ranks = fc.oneof(fc.array(fc.nat(20), { maxLength: 40 }), fc.array(fc.nat(50), { minLength: 500, maxLength: 3000 }));
-  fc.assert(
+  await fc.assert(
     fc.property(ranks, fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 8 }), (all, slices) => {
       const items = all.map((rank, place): Item => ({ rank, place }));
       const expected = items.slice().sort(byRank);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedMap } from '../src/sorted-map.js';
 
@@ -21,9 +21,9 @@ const apply = (map: SortedMap<number>, model: Map<string, number>, made: { key: 
   } else expect(map.delete(made.key)).toBe(model.delete(made.key));
 };
 
-test('holds what a map holds, in order, and snapshots keep what was', () => {
+test('holds what a map holds, in order, and snapshots keep what was', async () => {
   const changes = fc.array(change, { maxLength: 1500, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, changes, key, (before, after, probe) => {
       const map = new SortedMap<number>();
       const model = new Map<string, number>();
@@ -44,8 +44,8 @@ test('holds what a map holds, in order, and snapshots keep what was', () => {
   );
 });
 
-test('a cursor goes on from its key, whatever is inserted or removed between its steps', () => {
-  fc.assert(
+test('a cursor goes on from its key, whatever is inserted or removed between its steps', async () => {
+  await fc.assert(
     fc.property(
       fc.array(change, { minLength: 300, maxLength: 900, size: 'max' }),
       fc.array(change, { size: '+1' }),

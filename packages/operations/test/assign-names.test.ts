@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assignNames } from '../src/cluster/databases/assign-names.js';
 
@@ -7,8 +7,8 @@ const listed = (hosts: string | string[], ports: number[] = []) =>
 const knows = (host: string, declared, rest = {}) => ({ host, declared, names: [], isUpgraded: true, ...rest });
 const textOf = (names) => names.map(({ host, number }) => `${host}${number}`).join(' ');
 
-test('through any series of lists, a host that stays keeps its number, and no number is given twice', () => {
-  fc.assert(
+test('through any series of lists, a host that stays keeps its number, and no number is given twice', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.shuffledSubarray([...'abcde'], { minLength: 1 })), (lists) => {
       let present = [];
       for (const hosts of lists) {

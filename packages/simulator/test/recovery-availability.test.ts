@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { availabilityOf, majorityAvailability, type RecoveryTimes } from '../src/index.js';
 
@@ -6,9 +6,9 @@ const HOUR = 3_600_000;
 const times: RecoveryTimes = { members: 3, mttf: 720 * HOUR, mttr: 5000, mttm: 200 };
 
 describe('the availability of a group that is healed', () => {
-  it('without elections is that of independent members', () => {
+  it('without elections is that of independent members', async () => {
     const member = fc.record({ members: fc.integer({ min: 1, max: 7 }), mttf: fc.double({ min: 1, max: 1e6, noNaN: true }) });
-    fc.assert(
+    await fc.assert(
       fc.property(member, fc.double({ min: 0, max: 1e6, noNaN: true }), ({ members, mttf }, mttr) => {
         const { share } = availabilityOf({ members, mttf, mttr, mttm: 0 });
         expect(share).toBeCloseTo(majorityAvailability(members, mttf / (mttf + mttr)), 9);

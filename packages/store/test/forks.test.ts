@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { History, MARKS_MAX } from '../src/forks/history.js';
 import { LastLeadership } from '../src/forks/last-leadership.js';
@@ -34,7 +34,7 @@ const shapes = fc.array(fc.tuple(fc.nat(2), fc.integer({ min: 1, max: 5 })), { m
 const leadersOf = (list, firstRound, origin) => list.map((shape, at) => [firstRound + at, origin, ...shape]);
 const SEEDED = { seed: 1, numRuns: 300 };
 
-test('a replica that is behind, began to count later, or has an undecided tail is no fork', () => {
+test('a replica that is behind, began to count later, or has an undecided tail is no fork', async () => {
   const property = fc.property(shapes, fc.nat(), fc.nat(), fc.nat(4), (list, cut, start, tail) => {
     const entries = logOf(...leadersOf(list, 1, 1));
     const applied = cut % (entries.length + 1);
@@ -43,10 +43,10 @@ test('a replica that is behind, began to count later, or has an undecided tail i
     expect(differenceOf(outline(entries), behind).forkAt).toBeUndefined();
     expect(differenceOf(behind, outlineFrom(outline(entries), applied)).forkAt).toBeUndefined();
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
-test('two states without their logs show the exact entry at which they part, even if their leaders had the same rounds', () => {
+test('two states without their logs show the exact entry at which they part, even if their leaders had the same rounds', async () => {
   const property = fc.property(shapes, shapes, shapes, fc.nat(3), (common, one, other, longer) => {
     const past = leadersOf(common, 1, 1);
     const left = logOf(...past, [common.length, 1, 0, longer], ...leadersOf(one, 10, 2));
@@ -55,7 +55,7 @@ test('two states without their logs show the exact entry at which they part, eve
     expect(differenceOf(outline(left), outline(right))).toEqual({ first: index, forkAt: index });
     expect(differenceOf(outline(right), outline(left))).toEqual({ first: index, forkAt: index });
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 test('the running checksum shows a different entry between two marks', () => {

@@ -1,5 +1,5 @@
 import { ByteWriter } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FrameWriter } from '../src/peers/frame-writer.js';
 import { beginPart, endPart, PartKind } from '../src/peers/frames.js';
@@ -7,8 +7,8 @@ import { beginPart, endPart, PartKind } from '../src/peers/frames.js';
 const payload = fc.constantFrom(0, 5, 16_384, 16_385, 40_000).map((size) => new Uint8Array(size).fill(size % 251));
 const frame = fc.array(fc.array(payload, { maxLength: 3 }), { maxLength: 3 });
 
-test('a frame has the same bytes as if its large payloads had been copied, and they are not', () => {
-  fc.assert(
+test('a frame has the same bytes as if its large payloads had been copied, and they are not', async () => {
+  await fc.assert(
     fc.property(fc.array(frame, { maxLength: 3 }), (frames) => {
       const writer = new FrameWriter();
       const taken = frames.map((parts) => {

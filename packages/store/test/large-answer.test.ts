@@ -1,6 +1,6 @@
 import { concatBytes } from '@reknit/base';
 import { createResponseHeader, encodeTxnResponse } from '@reknit/etcd-api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLarge, largeAnswerJob } from '../src/api/large-answer.js';
 import { txnResponse } from '../src/api/responses.js';
@@ -36,10 +36,10 @@ function encodedInSteps(answer) {
   }
 }
 
-test('the pieces of an answer are the bytes of the whole', () => {
+test('the pieces of an answer are the bytes of the whole', async () => {
   const isTheSame = (answer): boolean =>
     Buffer.compare(encodedInSteps(answer).bytes, encodeTxnResponse(txnResponse(header, answer.result))) === 0;
-  fc.assert(fc.property(txn, isTheSame));
+  await fc.assert(fc.property(txn, isTheSame));
 });
 
 test('only a large answer is sliced, into steps of less than 64 KiB', () => {

@@ -1,6 +1,6 @@
 // The short cut for plain puts must agree with the decoder about everything that it takes.
 import { createPutRequest, decodePutRequest, encodePutRequest } from '@reknit/etcd-api';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkPut } from '../src/api/validate.js';
 import { isPlainPut, PlainPut } from '../src/group/plain-put.js';
@@ -15,7 +15,7 @@ const requests = fc.record({
 });
 
 describe('plain puts', () => {
-  it('are read as the decoder reads them, and are never refused by the check', () => {
+  it('are read as the decoder reads them, and are never refused by the check', async () => {
     const bytes = fc.oneof(
       requests.map((request) => encodePutRequest(createPutRequest(request))),
       fc
@@ -24,7 +24,7 @@ describe('plain puts', () => {
       fc.uint8Array({ maxLength: 12 }).map((rest) => Uint8Array.of(10, ...rest)),
     );
     const plain = new PlainPut();
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (request) => {
         const taken = plain.read(Uint8Array.of(10, 1, 7, ...request), 3);
         expect(isPlainPut(request)).toBe(taken);

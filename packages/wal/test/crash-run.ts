@@ -1,7 +1,7 @@
 // A life of the log at random: operations, crashes of every kind, recoveries that are themselves cut short. What it must hold
 // all the while the model says.
 import { deepStrictEqual, strictEqual } from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { variant } from '../../../tests/support/variant.js';
 import type { Wal } from '../src/index.js';
 import { Model, type Operation } from './model.js';

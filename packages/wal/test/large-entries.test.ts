@@ -1,6 +1,6 @@
 // The checksum of a large entry is carried from where its payload came from. Those of its sectors are computed from what is written.
 import { carriedCrc32c, copyOf } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { carriedBytes, checksummedRuns, flipIn, flips } from '../../../tests/support/large-bytes.js';
 import { searchSize } from '../../../tests/support/search-size.js';
@@ -24,8 +24,8 @@ describe.each(['entry', 'slot'] as const)('a large %s', (form) => {
 
   const logOf = (wal: Wal) => wal.groups.get(1 as GroupId)!;
 
-  it('is stored as if its checksum had been computed, and carries it on when it is read back', () => {
-    fc.assert(
+  it('is stored as if its checksum had been computed, and carries it on when it is read back', async () => {
+    await fc.assert(
       fc.property(carriedBytes, (make) => {
         const payload = make();
         const { bench } = written(payload);
@@ -38,8 +38,8 @@ describe.each(['entry', 'slot'] as const)('a large %s', (form) => {
     );
   });
 
-  it('is not read once a byte has rotted, neither from the open log nor after a restart', () => {
-    fc.assert(
+  it('is not read once a byte has rotted, neither from the open log nor after a restart', async () => {
+    await fc.assert(
       fc.property(carriedBytes, flips, fc.boolean(), (make, { at, mask }, isOpen) => {
         const payload = make();
         const { bench, path, offset } = written(payload, Uint8Array.of(1));
@@ -54,8 +54,8 @@ describe.each(['entry', 'slot'] as const)('a large %s', (form) => {
     );
   });
 
-  it('in the last batch is torn if a sector is missing, and suspect if another one has changed', () => {
-    fc.assert(
+  it('in the last batch is torn if a sector is missing, and suspect if another one has changed', async () => {
+    await fc.assert(
       fc.property(carriedBytes, flips, fc.constantFrom('missing', 'changed', 'both'), (make, { at, mask }, damage) => {
         const payload = make();
         const { bench, path, offset } = written(payload);
@@ -70,8 +70,8 @@ describe.each(['entry', 'slot'] as const)('a large %s', (form) => {
     );
   });
 
-  it('is not read if it changed in memory before it was written', () => {
-    fc.assert(
+  it('is not read if it changed in memory before it was written', async () => {
+    await fc.assert(
       fc.property(carriedBytes, flips, (make, flip) => {
         const payload = make();
         // The ends are read again, so only what lies between them is protected.

@@ -1,5 +1,5 @@
 import { memoryPagesHome } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { scrubWithHiddenRow } from '../../../packages/mvcc/test/support/hidden-row.js';
 import { historyOf, runHistory } from '../../../packages/mvcc/test/support/model-run.js';
 import { messageOf, serveSearch } from '../worker.js';
@@ -8,7 +8,7 @@ import { messageOf, serveSearch } from '../worker.js';
 const history = historyOf(100, 300);
 
 serveSearch<'key space'>(async (_search, seed) => {
-  const [steps] = fc.sample(history, { seed, numRuns: 1 });
+  const [steps] = await fc.sample(history, { seed, numRuns: 1 });
   try {
     await runHistory(memoryPagesHome({ schedule: setImmediate }), steps!);
     const table = seed % 2 === 0 ? 'records' : 'index';

@@ -3,7 +3,7 @@
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import { createWorld, SECTOR_BYTES } from '@reknit/runtime/simulated';
 import type { GroupId, Wal } from '@reknit/wal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runScenario, scenario } from '../../../packages/wal/test/crash-run.js';
 import { allReadable, appendOf, Bench, contentOf, entryOf, identityOf } from '../../../packages/wal/test/support.js';
 import { messageOf, serveSearch } from '../worker.js';
@@ -14,9 +14,9 @@ const ENTRIES = 10;
 /** The payloads are large, so that a flipped bit usually hits content. */
 const PAYLOAD_BYTES = 900;
 
-serveSearch<'log'>((_search, seed) => {
+serveSearch<'log'>(async (_search, seed) => {
   try {
-    const [life] = fc.sample(scenario, { seed, numRuns: 1 });
+    const [life] = await fc.sample(scenario, { seed, numRuns: 1 });
     runScenario(life!, KEEP_SECTOR[seed % KEEP_SECTOR.length]!);
     damageOnce(seed);
     return undefined;

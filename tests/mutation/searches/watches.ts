@@ -1,10 +1,10 @@
 import { memoryPagesHome } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runWatchHistory, watchHistory } from '../../../packages/mvcc/test/support/watch-run.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 serveSearch<'watches'>(async (_search, seed) => {
-  const [steps] = fc.sample(watchHistory, { seed, numRuns: 1 });
+  const [steps] = await fc.sample(watchHistory, { seed, numRuns: 1 });
   try {
     await runWatchHistory(memoryPagesHome(), steps!);
     return undefined;

@@ -1,12 +1,12 @@
 // Sanitises all text for the terminal. The colour codes that this command sets carry a random mark and pass through. Every other
 // control sequence is made visible instead of being obeyed.
 import { randomUUID } from 'node:crypto';
+import { styleText } from 'node:util';
 import { printable } from '@reknit/base';
-import picocolors from 'picocolors';
 
-type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'blue' | 'magenta' | 'cyan';
+const STYLES = ['bold', 'dim', 'red', 'green', 'yellow', 'blue', 'magenta', 'cyan'] as const;
+type Style = (typeof STYLES)[number];
 
-/** This is declared here because the published types must not import picocolors. */
 export type Paint = Readonly<Record<Style, (text: string | number | null | undefined) => string>>;
 
 const MARK: string = randomUUID();
@@ -14,21 +14,17 @@ const OWN_COLOUR = new RegExp(`(${MARK}\\u001b\\[[0-9;]*m)`);
 const ANY_COLOUR = new RegExp(`(?:${MARK})?\\u001b\\[[0-9;]*m`, 'g');
 
 /** Returns colour functions that are safe for untrusted text. */
-export function createPaint(enabled: boolean): Paint {
-  const colours = picocolors.createColors(enabled);
-  if (!enabled) return colours;
-  const marked = Object.entries(colours).map(([name, colour]) => [
-    name,
-    typeof colour === 'function' ? ownColour(colour) : colour,
-  ]);
-  // The object has the same keys as `colours`.
-  return Object.fromEntries(marked) as Paint;
-}
+export const createPaint = (enabled: boolean): Paint =>
+  Object.fromEntries(STYLES.map((style) => [style, enabled ? ownColour(style) : String])) as Paint;
 
 const ownColour =
-  (colour: Paint['red']): Paint['red'] =>
+  (style: Style): Paint['red'] =>
   (text) =>
-    colour(shown(String(text), (own) => own)).replace(ANY_COLOUR, (code) => (code.startsWith(MARK) ? code : MARK + code));
+    styleText(
+      style,
+      shown(String(text), (own) => own),
+      { validateStream: false },
+    ).replace(ANY_COLOUR, (code) => (code.startsWith(MARK) ? code : MARK + code));
 
 /** Escapes control characters, except this command's own colours, tabs and line ends. */
 export const sanitize = (text: string): string => shown(text, (own) => own.slice(MARK.length));

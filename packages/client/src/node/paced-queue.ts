@@ -1,4 +1,4 @@
-// Node.js 24 ends a session as flooded if it reads while more than 5000 of its own frames are unwritten, which fails every call
+// Node.js ends a session as flooded if it reads while more than 5000 of its own frames are unwritten, which fails every call
 // on it. So the requests and the resets of a burst are handed to the session a part at a time.
 
 /** A request has two frames and a reset has one, so a queue for each stays well below the limit. */

@@ -1,4 +1,4 @@
-// Node.js 24 ends a session that has more than 5000 unwritten frames.
+// Node.js ends a session that has more than 5000 unwritten frames.
 import { createFramedServer } from '@reknit/grpc/node';
 import { expect, test } from 'vitest';
 import { atEnd } from '../../../../tests/support/scratch.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Index } from '../../src/index.js';
 import { absorb, rangeEnd, type SlotRange, withRange } from '../../src/paxos/ranges.js';
@@ -13,8 +13,8 @@ const slotsOf = (ranges: readonly SlotRange[]): number[] =>
 const union = (ranges: readonly SlotRange[]): number[] => [...new Set(slotsOf(ranges))].sort((left, right) => left - right);
 
 describe('ranges of slots beyond a hole', () => {
-  it('hold what was added, each slot once, in as few ranges as can be', () => {
-    fc.assert(
+  it('hold what was added, each slot once, in as few ranges as can be', async () => {
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 20 }), (added) => {
         const ranges = added.reduce<readonly SlotRange[]>(withRange, []);
         expect(slotsOf(ranges)).toEqual(union(added));
@@ -24,8 +24,8 @@ describe('ranges of slots beyond a hole', () => {
     );
   });
 
-  it('are passed as far as they follow on each other without a hole', () => {
-    fc.assert(
+  it('are passed as far as they follow on each other without a hole', async () => {
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 20 }), fc.integer({ min: 0, max: 60 }), (added, from) => {
         const slots = new Set(slotsOf(added));
         let expected = from;

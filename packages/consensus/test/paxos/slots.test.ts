@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { variant } from '../../../../tests/support/variant.js';
 import type { Entry, Index, Round, StoreEffect } from '../../src/index.js';
@@ -132,8 +132,8 @@ function readAll(slots: Slots, after: number): Entry[] {
 }
 
 describe('slots joined from disk and memory', () => {
-  it('read as they were filled last, in whatever order, whatever is stored, released or compacted; none is called durable that is not', () => {
-    fc.assert(
+  it('read as they were filled last, in whatever order, whatever is stored, released or compacted; none is called durable that is not', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 50 }), (commands) => {
         const model = new Model();
         for (const step of commands) {

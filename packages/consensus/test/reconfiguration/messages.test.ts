@@ -1,5 +1,5 @@
 import { ByteReader, MalformedBytesError } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type ConfigurationEpoch,
@@ -46,8 +46,8 @@ const message: fc.Arbitrary<ControlMessage> = fc.oneof(
 describeCodec({ encode: encodeControl, decode: decodeControl }, message);
 
 describe('a stage as bytes', () => {
-  it('comes back as it went', () => {
-    fc.assert(
+  it('comes back as it went', async () => {
+    await fc.assert(
       fc.property(stageOf(epochs), (stage) => {
         expect(decodeConfigurationEpoch(encodeConfigurationEpoch(stage))).toEqual(stage);
       }),
@@ -68,9 +68,9 @@ describe('a stage as bytes', () => {
 });
 
 describe('decided entries', () => {
-  it('that changed on their way are recognised', () => {
+  it('that changed on their way are recognised', async () => {
     const some = fc.record({ kind: kind('decided'), end: ends, entries: afterIndex.map(({ entries }) => entries) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         some.filter(({ entries }) => entries.some(({ payload }) => payload.length > 0)),
         (sent) => {

@@ -1,6 +1,6 @@
 // The checks for the encoding of any protocol's messages.
 import { ByteReader, MalformedBytesError } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry, Index, Protocol, Round } from '../../src/index.js';
 import { encoded } from './base-sandbox.js';
@@ -49,8 +49,8 @@ export function describeCodec<Message>(
   message: fc.Arbitrary<Message>,
 ): void {
   describe('messages as bytes', () => {
-    it('every message comes back as it went', () => {
-      fc.assert(
+    it('every message comes back as it went', async () => {
+      await fc.assert(
         fc.property(message, (sent) => {
           const reader = new ByteReader(encoded(protocol, sent));
           expect(protocol.decode(reader)).toEqual(sent);
@@ -60,8 +60,8 @@ export function describeCodec<Message>(
       );
     });
 
-    it('payloads are views of what arrived, not copies', () => {
-      fc.assert(
+    it('payloads are views of what arrived, not copies', async () => {
+      await fc.assert(
         fc.property(message, (sent) => {
           const bytes = encoded(protocol, sent);
           const { entries = [] } = protocol.decode(new ByteReader(bytes)) as { entries?: readonly Entry[] };
@@ -70,8 +70,8 @@ export function describeCodec<Message>(
       );
     });
 
-    it('a message cut short is malformed, whatever is missing', () => {
-      fc.assert(
+    it('a message cut short is malformed, whatever is missing', async () => {
+      await fc.assert(
         fc.property(message, fc.nat(), (sent, cut) => {
           const bytes = encoded(protocol, sent);
           expect(() => protocol.decode(new ByteReader(bytes.subarray(0, cut % bytes.length)))).toThrow(MalformedBytesError);
@@ -79,8 +79,8 @@ export function describeCodec<Message>(
       );
     });
 
-    it('foreign bytes are malformed or some message, and nothing else happens', () => {
-      fc.assert(
+    it('foreign bytes are malformed or some message, and nothing else happens', async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
           try {
             protocol.decode(new ByteReader(bytes));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ZabMessage, zab } from '../../src/index.js';
 import { afterIndex, COMMON_MESSAGES, describeCodec, index, kind, type LogPart, number, round } from '../support/codec.js';
 

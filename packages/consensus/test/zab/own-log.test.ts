@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry, Index, Round } from '../../src/index.js';
 import { LogTail } from '../../src/log-tail.js';
@@ -35,8 +35,8 @@ function sharedOf(left: readonly number[], right: readonly number[]): number {
 const scene = fc.record({ made: histories, leader: fc.nat(), follower: fc.nat(), decided: fc.nat(), base: fc.nat() });
 
 describe('where two histories part', () => {
-  it('is told by the ends of their epochs, or lies at what is decided', () => {
-    fc.assert(
+  it('is told by the ends of their epochs, or lies at what is decided', async () => {
+    await fc.assert(
       fc.property(scene, ({ made, leader, follower, decided, base }) => {
         const mine = made[leader % made.length]!;
         const theirs = made[follower % made.length]!;

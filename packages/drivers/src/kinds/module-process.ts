@@ -28,7 +28,7 @@ export function resolveModule(specifier: string, directory: string): string | un
     return isAbsolute(path) ? path : undefined;
   } catch (error) {
     if (Object(error).code !== 'ERR_PACKAGE_PATH_NOT_EXPORTED') return undefined;
-    // A package may export only for `import`, and Node.js 20 takes conditions only as a flag.
+    // A package may export only for `import`, and `require.resolve` takes conditions only as a flag.
     const args = ['--conditions=import', '--print', 'require.resolve(process.argv[1])', '--', specifier];
     const { status, stdout } = spawnSync(nodeProgram(), args, { cwd: directory, encoding: 'utf8' });
     return status === 0 ? stdout.trimEnd() : undefined;

@@ -61,7 +61,7 @@ class Connection {
     this.#socket.on('connect', () => {
       this.#connected = true;
     });
-    this.#socket.on('data', (chunk) => this.#receive(chunk));
+    this.#socket.on('data', (chunk: Buffer) => this.#receive(chunk));
     this.#socket.on('error', (error) => this.#end(this.#connected ? { kind: 'broken' } : failedToConnect(error)));
     this.#socket.on('close', () => this.#end({ kind: 'broken' }));
   }

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { MalformedBytesError } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import * as api from '../../src/index.js';
@@ -138,8 +138,8 @@ function toReferenceScalar(field: protobuf.Field, value: unknown): unknown {
 describe.each(types.map((type) => [type.name, type] as const))('%s', (name, type) => {
   const { decode, encode } = codec(name);
 
-  test('is read back as it was written, by us and from and to an independent implementation', () => {
-    fc.assert(
+  test('is read back as it was written, by us and from and to an independent implementation', async () => {
+    await fc.assert(
       fc.property(messageOf(type, 2), (message) => {
         const ours = encode(message);
         const theirs = type.encode(toReference(type, message)).finish();
@@ -152,8 +152,8 @@ describe.each(types.map((type) => [type.name, type] as const))('%s', (name, type
     );
   });
 
-  test('any bytes either decode or are refused as malformed', () => {
-    fc.assert(
+  test('any bytes either decode or are refused as malformed', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           decode(bytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   LocalHealth,
@@ -17,15 +17,19 @@ describe('the order of rumors', () => {
   const standing = fc.constantFrom<SwimPeerStatus>('alive', 'suspect', 'dead', 'left');
   const said = fc.record({ incarnation: fc.nat(4), standing });
 
-  test('whatever the order in which rumors arrive, and how often, all come to believe the same', () => {
-    fc.assert(
-      fc.property(fc.array(said, { minLength: 1, maxLength: 12 }), fc.infiniteStream(fc.nat()), (rumors, random) => {
-        const believe = (order: readonly Pick<Rumor, 'incarnation' | 'standing'>[]): unknown =>
-          order.reduce((believed, rumor) => (overrides(rumor, believed) ? rumor : believed));
-        const keys = rumors.map(() => random.next().value);
-        const shuffled = rumors.map((rumor, at) => [keys[at], rumor] as const).sort(([a], [b]) => a - b);
-        expect(believe([...shuffled.map(([, rumor]) => rumor), ...rumors])).toEqual(believe(rumors));
-      }),
+  test('whatever the order in which rumors arrive, and how often, all come to believe the same', async () => {
+    await fc.assert(
+      fc.property(
+        fc.array(said, { minLength: 1, maxLength: 12 }),
+        fc.iterator(fc.nat(), { minLength: Number.POSITIVE_INFINITY }),
+        (rumors, random) => {
+          const believe = (order: readonly Pick<Rumor, 'incarnation' | 'standing'>[]): unknown =>
+            order.reduce((believed, rumor) => (overrides(rumor, believed) ? rumor : believed));
+          const keys = rumors.map(() => random.next().value);
+          const shuffled = rumors.map((rumor, at) => [keys[at], rumor] as const).sort(([a], [b]) => a - b);
+          expect(believe([...shuffled.map(([, rumor]) => rumor), ...rumors])).toEqual(believe(rumors));
+        },
+      ),
     );
   });
 
@@ -38,8 +42,8 @@ describe('the order of rumors', () => {
 });
 
 describe('a suspicion', () => {
-  test('lasts the longest with one accuser, the shortest with all confirmations, and never longer with more', () => {
-    fc.assert(
+  test('lasts the longest with one accuser, the shortest with all confirmations, and never longer with more', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 10 }),
         fc.integer({ min: 1, max: 1000 }),
@@ -69,8 +73,8 @@ describe('a suspicion', () => {
   });
 });
 
-test('the doubt in oneself stays between nothing and its maximum', () => {
-  fc.assert(
+test('the doubt in oneself stays between nothing and its maximum', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean()), fc.nat(8), (events, max) => {
       const health = new LocalHealth(max);
       for (const worse of events) {

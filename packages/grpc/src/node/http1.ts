@@ -17,11 +17,13 @@ export class Http1Connections {
   /** @param timeouts shorter ones for tests */
   constructor(receiveBytesMax: number, timeouts: ServerOptions = {}) {
     this.#webSockets = new WebSockets(receiveBytesMax);
-    // Node.js 26 takes the body of an upgrade for itself, so it must learn beforehand which offers are ignored.
+    // Node.js takes the body of an upgrade for itself, so it must learn beforehand which offers are ignored.
     const shouldUpgradeCallback = (request: IncomingMessage): boolean => this.#webSocketGatewayFor(request) !== undefined;
     const options = { shouldUpgradeCallback, ...TIMEOUTS, ...timeouts };
     this.#server = createServer(options, (request, response) => this.#serve(request, response));
-    this.#server.on('upgrade', (request, _socket, rest) => this.#upgrade(request, rest));
+    this.#server.on('upgrade', (request, _socket, rest) =>
+      this.#webSockets.accept(request, rest, this.#webSocketGatewayFor(request)!),
+    );
     // Only a server that believes that it listens enforces its timeouts and knows which connections are idle.
     this.#server.emit('listening');
   }
@@ -51,18 +53,6 @@ export class Http1Connections {
     const head = webSocketHead(headOf(request));
     return head && this.#clients.get(request.socket)!.gatewayFor(head);
   }
-
-  #upgrade(request: IncomingMessage, rest: Buffer): void {
-    const { socket } = request;
-    const open = this.#webSocketGatewayFor(request);
-    if (open !== undefined) {
-      this.#webSockets.accept(request, rest, open);
-      return;
-    }
-    // Node.js 20 takes every offer away from its parser, also that of `curl --http2`. Such a request is parsed again without it.
-    socket.unshift(Buffer.concat([withoutUpgrade(request), rest]));
-    this.#server.emit('connection', socket);
-  }
 }
 
 const pipelined: WeakMap<Socket, Set<() => void>> = new WeakMap();
@@ -84,14 +74,6 @@ function headOf({ method = 'GET', url = '/', headers }: IncomingMessage): HttpHe
   const cookies = headers['set-cookie'];
   const joined = cookies === undefined ? headers : { ...headers, 'set-cookie': cookies.join(', ') };
   return { method, path: url, headers: joined as HttpHead['headers'] };
-}
-
-function withoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
-  let text = `${method} ${url} HTTP/${httpVersion}\r\n`;
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    if (rawHeaders[at]!.toLowerCase() !== 'upgrade') text += `${rawHeaders[at]}: ${rawHeaders[at + 1]}\r\n`;
-  }
-  return Buffer.from(`${text}\r\n`, 'latin1');
 }
 
 class Http1Output implements HttpOutput {

@@ -1,6 +1,6 @@
 // Our own framing without a socket: frames as no client library would send them, and what comes back, byte for byte.
 import { connect } from 'node:http2';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { Backlog } from '../../src/framed/backlog.js';
 import { decodeHuffman } from '../../src/framed/huffman.js';
@@ -30,9 +30,9 @@ import {
 import { echo, prefixed, serve } from '../support.js';
 
 describe('well-formed input', () => {
-  test('however the bytes are cut, the same calls get the same answers', () => {
+  test('however the bytes are cut, the same calls get the same answers', async () => {
     const bytes = Buffer.concat([GREETING, request(1, 'one'), request(3, ''), request(5, 'x'.repeat(3000))]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(bytes.length), { maxLength: 30 }), (cuts) => {
         const peer = newPeer();
         const bounds = [0, ...cuts.sort((left, right) => left - right), bytes.length];
@@ -292,10 +292,10 @@ describe('input against the protocol ends the connection with the code for it', 
     expect(goawayCode(peer.frames())).toBe(ErrorCode.enhanceYourCalm);
   });
 
-  test('noise of any kind never throws', () => {
+  test('noise of any kind never throws', async () => {
     const type = fc.integer({ min: 0, max: 10 });
     const noise = fc.tuple(type, fc.nat(255), fc.nat(5), fc.uint8Array({ maxLength: 40 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(noise, { maxLength: 20 }), (frames) => {
         const peer = newPeer();
         peer.connection.receive(opened);

@@ -1,6 +1,6 @@
 // Tests the common guarantees on each algorithm.
 import { spawnSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   deserialize,
@@ -23,8 +23,8 @@ const KEYS = keysNamed(300);
 const MANY = keysNamed(100_000);
 
 describe.each(HASH_KINDS)('%s', (kind) => {
-  test('every key has one owner among the nodes, the first of its replicas, which are distinct', () => {
-    fc.assert(
+  test('every key has one owner among the nodes, the first of its replicas, which are distinct', async () => {
+    await fc.assert(
       fc.property(someIds(1, 12), fc.string(), fc.nat(), (ids, key, seed) => {
         const hash = build(
           kind,
@@ -49,8 +49,8 @@ describe.each(HASH_KINDS)('%s', (kind) => {
     }
   });
 
-  test('what is written and read again answers the same', () => {
-    fc.assert(
+  test('what is written and read again answers the same', async () => {
+    await fc.assert(
       fc.property(someIds(1, 10), (ids) => {
         const hash = build(
           kind,
@@ -113,8 +113,8 @@ test.each([
 
 test.each(['ring', 'jump', 'rendezvous'] as const)(
   '%s: a node that joins takes keys, and no key moves between others',
-  (kind) => {
-    fc.assert(
+  async (kind) => {
+    await fc.assert(
       fc.property(someIds(2, 12), (ids) => {
         const [joiner, ...rest] = ids;
         const before = build(
@@ -130,8 +130,8 @@ test.each(['ring', 'jump', 'rendezvous'] as const)(
   },
 );
 
-test.each(['ring', 'rendezvous'] as const)('%s: only the keys of a node that leaves move, whichever it is', (kind) => {
-  fc.assert(
+test.each(['ring', 'rendezvous'] as const)('%s: only the keys of a node that leaves move, whichever it is', async (kind) => {
+  await fc.assert(
     fc.property(someIds(2, 12), fc.nat(), (ids, chosen) => {
       const leaver = ids[chosen % ids.length]!;
       const before = build(
@@ -165,8 +165,8 @@ test.each(['ring', 'jump', 'rendezvous', 'maglev'] as const)('%s moves what its 
   expect(joined.moved / joined.ideal).toBeLessThan(kind === 'maglev' ? 2.5 : 1.2);
 });
 
-test.each(['ring', 'rendezvous', 'maglev'] as const)('%s: the order in which nodes came does not matter', (kind) => {
-  fc.assert(
+test.each(['ring', 'rendezvous', 'maglev'] as const)('%s: the order in which nodes came does not matter', async (kind) => {
+  await fc.assert(
     fc.property(someIds(1, 10), (ids) => {
       const specs = ids.map((id) => ({ id }));
       const forth = build(kind, specs, 16);
@@ -236,8 +236,8 @@ test('jump gives the recorded answers of @subspace/jump-consistent-hash 1.1.1', 
   ]);
 });
 
-test('jump is the function of the paper on every key', () => {
-  fc.assert(
+test('jump is the function of the paper on every key', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 8, maxLength: 8 }), fc.integer({ min: 1, max: 100_000 }), (key, buckets) => {
       const view = new DataView(key.buffer);
       expect(jump(view.getUint32(0), view.getUint32(4), buckets)).toBe(jumpInBigInts(view.getBigUint64(0), buckets));
@@ -246,9 +246,9 @@ test('jump is the function of the paper on every key', () => {
   );
 });
 
-test('the portable logarithm is that of the platform, to the last bits, and rises with its argument', () => {
+test('the portable logarithm is that of the platform, to the last bits, and rises with its argument', async () => {
   const word = fc.oneof(fc.nat(2 ** 32 - 1), fc.constantFrom(0, 1, 2, 3, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 2));
-  fc.assert(
+  await fc.assert(
     fc.property(word, (value) => {
       const exact = Math.log((2 * value + 1) / 2 ** 33);
       expect(Math.abs(portableLog(value) / exact - 1)).toBeLessThan(1e-14);

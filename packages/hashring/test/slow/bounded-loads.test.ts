@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { variant } from '../../../../tests/support/variant.js';
 import { BoundedLoads, type BoundedMove, type ConsistentHash, HASH_KINDS, type NodeSpec } from '../../src/index.js';
@@ -39,8 +39,8 @@ const operation = fc.oneof(
 );
 const nodeAt = (at: number): NodeSpec => ({ id: `n${at}`, weight: 1 + (at % 3), domain: [`z${at % 3}`] });
 
-test('whatever comes, goes, joins or leaves: bounds hold, domains hold, and the moves tell all that changed', () => {
-  fc.assert(
+test('whatever comes, goes, joins or leaves: bounds hold, domains hold, and the moves tell all that changed', async () => {
+  await fc.assert(
     fc.property(
       fc.array(operation, { minLength: 20, maxLength: 120 }),
       fc.constantFrom(1, 2, 3),
@@ -85,8 +85,8 @@ function expectApart(loads: BoundedLoads, { nodes }: ConsistentHash, replicas: n
   }
 }
 
-test('a change moves what the bounds require, and not one key more', () => {
-  fc.assert(
+test('a change moves what the bounds require, and not one key more', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 3, max: 12 }), fc.constantFrom(0, 0.05, 0.3), fc.boolean(), (count, epsilon, joins) => {
       const before = build('ring', nodesNamed(count), 32);
       const loads = filled(before, keysNamed(400), epsilon);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hash64, hash64Hex, hashWords } from '../../src/index.js';
 
@@ -24,8 +24,8 @@ test('the vectors hold: the function is the same on every platform, for ever', (
   expect(hash64Hex('seeded', 0x5eed)).toBe('cad60fa1f2f6f6e1');
 });
 
-test('halves are unsigned 32-bit integers, and the fast form agrees with the plain one', () => {
-  fc.assert(
+test('halves are unsigned 32-bit integers, and the fast form agrees with the plain one', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.integer(), (text, seed) => {
       const out = new Uint32Array(2);
       const high = hashWords(text, seed, out);

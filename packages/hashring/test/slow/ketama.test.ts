@@ -1,7 +1,7 @@
 // Side by side with the package that it stands in for.
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import Original from 'hashring';
 import { expect, test } from 'vitest';
 import { md5, sha1 } from '../../src/ketama/digests.js';
@@ -55,8 +55,8 @@ test('servers may have names that every object has', () => {
   expect(Object.values(ring.points(names)).every((points) => points.length > 0)).toBe(true);
 });
 
-test('any servers, digest and options give the same answers', () => {
-  fc.assert(
+test('any servers, digest and options give the same answers', async () => {
+  await fc.assert(
     fc.property(servers, algorithm, options, (given, digest, settings) => {
       expectSame(new HashRing(given, digest, settings), originalOf(given, digest, settings));
     }),
@@ -64,8 +64,8 @@ test('any servers, digest and options give the same answers', () => {
   );
 });
 
-test('the points are the same, one by one', () => {
-  fc.assert(
+test('the points are the same, one by one', async () => {
+  await fc.assert(
     fc.property(servers, options, (given, settings) => {
       const original = originalOf(given, 'md5', settings) as unknown as { points(): object; ring: object[]; size: number };
       const ours = new HashRing(given, 'md5', settings);
@@ -77,9 +77,9 @@ test('the points are the same, one by one', () => {
   );
 });
 
-test('after any additions, removals and swaps the answers are still the same', () => {
+test('after any additions, removals and swaps the answers are still the same', async () => {
   const command = fc.record({ kind: fc.constantFrom('add' as const, 'remove' as const, 'swap' as const), server });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uniqueArray(server, { minLength: 2, maxLength: 5 }),
       fc.array(command, { maxLength: 6 }),
@@ -140,12 +140,12 @@ test('the deprecated names still work', () => {
   expect([ours.getNode('key'), ours.getNodePosition(5), ours.position(5)]).toEqual(['b:2', ours.find(5), ours.find(5)]);
 });
 
-test('the digests are those of Node.js for any text', () => {
+test('the digests are those of Node.js for any text', async () => {
   const text = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 200 }),
     fc.integer({ min: 50, max: 130 }).map((n) => 'x'.repeat(n)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, (value) => {
       expect([...md5(value)]).toEqual([...createHash('md5').update(value).digest()]);
       expect([...sha1(value)]).toEqual([...createHash('sha1').update(value).digest()]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fairShares } from '../../src/fair-share.js';
 import {
@@ -54,8 +54,8 @@ const cluster = fc.record({
 const nodesOf = (weights: readonly number[], zones: number): readonly NodeSpec[] =>
   weights.map((weight, at) => ({ id: `n${at}`, weight, domain: [`z${at % zones}`] }));
 
-test('a loss moves all replicas of the lost node and no other, and keeps the domains apart', () => {
-  fc.assert(
+test('a loss moves all replicas of the lost node and no other, and keeps the domains apart', async () => {
+  await fc.assert(
     fc.property(cluster, ({ name, shards, replicas, weights, zones, pick }) => {
       const policy = { replicas, spread: 'prefer' as const };
       const ring = ringOf(nodesOf(weights, zones));
@@ -69,8 +69,8 @@ test('a loss moves all replicas of the lost node and no other, and keeps the dom
   );
 });
 
-test('a join moves replicas only to the new node, keeps the domains apart, and then has nothing left to move', () => {
-  fc.assert(
+test('a join moves replicas only to the new node, keeps the domains apart, and then has nothing left to move', async () => {
+  await fc.assert(
     fc.property(cluster, ({ name, shards, replicas, weights, zones, pick }) => {
       const policy = { replicas, spread: 'prefer' as const };
       const ring = ringOf(nodesOf(weights, zones));
@@ -87,8 +87,8 @@ test('a join moves replicas only to the new node, keeps the domains apart, and t
   );
 });
 
-test('equal nodes differ by at most one replica, at first and after each join', () => {
-  fc.assert(
+test('equal nodes differ by at most one replica, at first and after each join', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 1, max: 64 }), fc.integer({ min: 3, max: 9 }), (name, shards, first) => {
       let ring = ringOf(nodesNamed(first));
       let keys = placeEvenly(ring, keysNamed(shards, `${name}`), THREE);
@@ -103,8 +103,8 @@ test('equal nodes differ by at most one replica, at first and after each join', 
   );
 });
 
-test('no node comes first for two more keys than another node of those keys', () => {
-  fc.assert(
+test('no node comes first for two more keys than another node of those keys', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 3, max: 9 }), (name, nodes) => {
       const lists = [...placeEvenly(ringOf(nodesNamed(nodes)), keysNamed(16, `${name}`), THREE).values()];
       const firsts = (id: string): number => lists.filter(([first]) => first === id).length;

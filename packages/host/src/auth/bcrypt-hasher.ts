@@ -55,7 +55,7 @@ class PasswordThread {
       this.#idleTimer = setTimeout(() => this.#end('it was idle'), IDLE_MS).unref();
       this.#settle(result);
     });
-    this.#worker.on('error', (error) => this.#end(error.message));
+    this.#worker.on('error', (error: Error) => this.#end(error.message));
     this.#worker.on('exit', (code) => this.#end(`exit code ${code}`));
     this.#worker.unref();
   }

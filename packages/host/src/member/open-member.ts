@@ -19,7 +19,7 @@ import {
   StoreMember,
   servicesOf,
 } from '@reknit/store';
-import { loadNativeChecksum } from '../native-checksum.js';
+import { useNativeChecksum } from '../native-checksum.js';
 import { type MemberTls, openMemberTls } from '../tls/member-tls.js';
 import { announceHttps, dialBothWays, hasPlainPeerUrl } from '../tls/move-to-tls.js';
 import { type ChosenBootstrap, chooseBootstrap } from './bootstrap.js';
@@ -82,8 +82,7 @@ export async function openMember(given: MemberSettings, warnings: FlagWarning[],
   for (const { message, ...fields } of warnings) log.log('warn', message, fields);
   await checkPorts(settings);
   if (!hasDirectory) await claim();
-  const cause = await loadNativeChecksum();
-  if (cause !== undefined) log.log('info', 'computing checksums in JavaScript, which is slower for large values', { cause });
+  useNativeChecksum();
   const tls = await openMemberTls({ ...settings.tls, dataDirectory, log });
 
   let opened: OpenMember | undefined;

@@ -5,8 +5,8 @@ import { setInterval } from 'node:timers';
 import { setFlagsFromString } from 'node:v8';
 import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 
-/** Older versions run without Maglev, and a newer V8 would complain of flags that it does not know. */
-const TUNED_NODE = { oldest: 24, newest: 26 } as const;
+/** A newer V8 would complain of flags that it does not know. */
+const NEWEST_TUNED_NODE = 26;
 /** A burst gets TurboFan back within two such intervals. */
 const CHECK_INTERVAL_MS = 500;
 /** A few hundred lone writes a second use less than this share of the event loop. */
@@ -16,8 +16,7 @@ const EARLY_MAGLEV = '--invocation-count-for-maglev=100';
 
 /** The flags hold for the whole process, so a program that embeds a member does not call this. */
 export function tuneCompiler(): void {
-  const node = Number.parseInt(process.versions.node, 10);
-  if (node < TUNED_NODE.oldest || node > TUNED_NODE.newest) return;
+  if (Number.parseInt(process.versions.node, 10) > NEWEST_TUNED_NODE) return;
   // A member that saves memory has its own rule for the compilers.
   if (process.env[PRIVATE_STORE_VARIABLE] !== undefined) return;
   setFlagsFromString(EARLY_MAGLEV);

@@ -16,7 +16,7 @@ import {
   StartError,
   writeRestoredRecord,
 } from '@reknit/store';
-import { loadNativeChecksum } from '../native-checksum.js';
+import { useNativeChecksum } from '../native-checksum.js';
 import { replaceDirectory } from './replace-directory.js';
 
 /** A sharded keyspace, with one snapshot file for each shard. */
@@ -97,7 +97,7 @@ export async function loadMember(
   bootstrap?: RestoredRecord['bootstrap'],
 ): Promise<LoadedMember> {
   const { file, revisions = 'jump', issuedRevision = 0 } = source;
-  await loadNativeChecksum();
+  useNativeChecksum();
   const snapshot = openSnapshotFile(file);
   const failure = new AbortController();
   const hashed = hashSnapshotFile(file, snapshot.databaseBytes, failure.signal);

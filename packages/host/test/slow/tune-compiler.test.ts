@@ -25,8 +25,8 @@ const run = (env = {}) =>
 
 const UNTUNED = 'TurboFan TurboFan TurboFan\n';
 
-test('on Node.js 24 to 26, only a busy member runs TurboFan, also for code that became hot while it was quiet', async () => {
-  const stdout = /^2[4-6]\./.test(process.versions.node) ? 'other TurboFan other\n' : UNTUNED;
+test('on Node.js 26, only a busy member runs TurboFan, also for code that became hot while it was quiet', async () => {
+  const stdout = process.versions.node.startsWith('26.') ? 'other TurboFan other\n' : UNTUNED;
   expect(await run()).toEqual({ stdout, stderr: '' });
 });
 

@@ -3,7 +3,7 @@ import { copyFileSync, readFileSync, statSync, truncateSync, writeFileSync } fro
 import { join } from 'node:path';
 import { CorruptRecordError, DamagedStateError, type KeySpace } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { ALL, finish, flush, flushAt, get, granted, openSpace, put, rangeOf } from '../support/requests.js';
@@ -91,7 +91,7 @@ test('a damaged file that is set aside is kept, and an empty state takes its pla
   again.close();
 });
 
-test('whatever happens to its blocks, no key is missing or other than it was without a word', () => {
+test('whatever happens to its blocks, no key is missing or other than it was without a word', async () => {
   const bytes = readFileSync(whole);
   const blocks = bytes.length / 512;
   const block = fc.nat({ max: blocks - 1 }).map((at) => at * 512);
@@ -107,7 +107,7 @@ test('whatever happens to its blocks, no key is missing or other than it was wit
     if (kind === 'swap') bytes.copy(changed, other, one, one + 512);
     return kind === 'cut' ? changed.subarray(0, one) : changed;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(damage, ({ kind, one, other }) => {
       fc.pre(kind !== 'cut' || one > 0);
       writeFileSync(path, apply(kind, one, other));

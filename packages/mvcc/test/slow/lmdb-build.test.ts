@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { compareBytes, toHex } from '@reknit/base';
 import { openKeySpace, type Pages, type PagesBuilder, type PageWrite } from '@reknit/mvcc';
 import { lmdbPagesHome } from '@reknit/mvcc/lmdb';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { searchSize } from '../../../../tests/support/search-size.js';
@@ -70,7 +70,7 @@ test('rows of any size are stored, also at the limits of a node and of a page', 
     fc.oneof(fc.integer({ min: 4, max: 14 }), fc.integer({ min: 4, max: 1977 })),
     fc.oneof(fc.nat(40), fc.nat(3000), around(2016), around(4072), around(8168)),
   );
-  const property = fc.asyncProperty(fc.array(sizes, { maxLength: 400, size: 'max' }), (all) =>
+  const property = fc.property(fc.array(sizes, { maxLength: 400, size: 'max' }), (all) =>
     buildAndChange(all.map(([key, value], at): Row => [keyOf(at, key), Buffer.alloc(value, `${at} `)])),
   );
   await fc.assert(property, { numRuns: searchSize({ short: 8, long: 60 }) });
@@ -103,7 +103,7 @@ test('the sorter orders keys that share long prefixes, or are prefixes of each o
   const { directory } = newHome();
   const part = fc.constantFrom('', '\0', '\0\0\0\0', '\xff', '/registry/pods/', 'a', 'b');
   const key = fc.array(part, { maxLength: 8 }).map((parts) => Buffer.from(parts.join(''), 'latin1'));
-  const property = fc.asyncProperty(fc.array(key, { maxLength: 1500, size: 'max' }), async (keys) => {
+  const property = fc.property(fc.array(key, { maxLength: 1500, size: 'max' }), async (keys) => {
     const sorter = new RowSorter(join(directory, 'scratch'), 8192);
     for (const each of keys) sorter.add(each, Uint8Array.of(each.length));
     expect(await new Promise((done) => sorter.seal(done))).toBeUndefined();

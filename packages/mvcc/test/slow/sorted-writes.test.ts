@@ -1,13 +1,13 @@
 // Compactions and installs write in sorted order. The result must be what the plain order gives, also after a crash.
 import { compareBytes, toHex } from '@reknit/base';
 import type { KeySpace, PageWrite } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedWrites } from '../../src/sorted-writes.js';
 import { type CrashingHome, crashingHome, dump, finishNow } from '../support/crashing-home.js';
 import { ALL, deleteOf, granted, opDelete, openSpace, opPut, positionAt, put, rangeOf, text } from '../support/requests.js';
 
-test('writes come back as a plain sort would order them, in portions of any size', () => {
+test('writes come back as a plain sort would order them, in portions of any size', async () => {
   const key = fc.tuple(fc.uint8Array({ minLength: 1, maxLength: 3, max: 3 }), fc.constantFrom(0, 0, 1800));
   const write = fc.record({
     phase: fc.constantFrom(0, 1, 256, 70_000),
@@ -24,7 +24,7 @@ test('writes come back as a plain sort would order them, in portions of any size
     const expected = given.toSorted((left, right) => left.phase - right.phase || compareBytes(left.key, right.key));
     expect(taken.map(show)).toEqual(expected.map(show));
   });
-  fc.assert(property, { numRuns: 15 });
+  await fc.assert(property, { numRuns: 15 });
 });
 
 const TABLES = ['index', 'records'];
@@ -53,7 +53,7 @@ function installedTables(space: KeySpace): string[] {
   return dump(home.openCurrent().view(), TABLES);
 }
 
-test('a compaction of any history is finished after a crash at any write, and no deleted key returns meanwhile', () => {
+test('a compaction of any history is finished after a crash at any write, and no deleted key returns meanwhile', async () => {
   const change = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.constantFrom('put', 'put', 'delete'));
   const histories = fc.array(fc.array(change, { minLength: 1, maxLength: 2 }), { minLength: 6, maxLength: 14 });
   const property = fc.property(histories, fc.nat(2), (history, kept) => {
@@ -79,7 +79,7 @@ test('a compaction of any history is finished after a crash at any write, and no
       expect(dump(home.openCurrent().view(), TABLES)).toEqual(expected.tables);
     }
   });
-  fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: 25 });
 });
 
 test('more versions than are sorted at once are installed and compacted completely', () => {

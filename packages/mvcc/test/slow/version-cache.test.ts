@@ -1,6 +1,6 @@
 // A read of one key may skip the index by a cache. It must answer as a range does, which never asks the cache.
 import type { KeySpace, PagesHome } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hashOfKey } from '../../src/key-hash.js';
 import { VersionCache } from '../../src/version-cache.js';
@@ -36,7 +36,7 @@ function compactNow(space: KeySpace, home: CrashingHome): void {
   for (const job = space.compactionJob(); job !== undefined && job.step() === undefined;) home.settle();
 }
 
-test('a key reads as its range does, at any revision and whatever is flushed, compacted or restarted when', () => {
+test('a key reads as its range does, at any revision and whatever is flushed, compacted or restarted when', async () => {
   const kind = fc.constantFrom('put', 'put', 'put', 'delete', 'read', 'read', 'read', 'flush', 'settle', 'compact', 'restart');
   const steps = fc.array(fc.tuple(kind, fc.constantFrom(...KEYS), fc.nat(6)), { minLength: 60, maxLength: 120 });
   const property = fc.property(steps, (taken) => {
@@ -56,7 +56,7 @@ test('a key reads as its range does, at any revision and whatever is flushed, co
       expect(space.range(rangeOf({ key, revision }))).toEqual(space.range(rangeOf({ key, rangeEnd: `${key}\0`, revision })));
     }
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test('a key that was flushed or read before is read without the index, until damage is known', () => {
@@ -143,7 +143,7 @@ test('the cache grows, and keeps most of a hundred thousand keys', () => {
   expect(hashes.filter((hash, at) => cache.get(hash)?.main === at + 1).length).toBeGreaterThan(85_000);
 });
 
-test('two hashes that fall on one slot are both kept, and none ever shows an older version', () => {
+test('two hashes that fall on one slot are both kept, and none ever shows an older version', async () => {
   const cache = new VersionCache();
   const newest = new Map();
   const flush = (hash) => {
@@ -158,5 +158,5 @@ test('two hashes that fall on one slot are both kept, and none ever shows an old
     flush(flushed);
     for (const hash of hashes) expect([undefined, newest.get(hash)]).toContain(cache.get(hash)?.main);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });

@@ -1,5 +1,5 @@
 import { openKeySpace } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, test } from 'vitest';
 import { runWatchHistory, WatchRun, watchHistory } from '../support/watch-run.js';
 import { backEnds } from './back-ends.js';
@@ -7,7 +7,7 @@ import { backEnds } from './back-ends.js';
 describe.each(backEnds())('watchers over $name', ({ name, newHome }) => {
   test('each sees exactly the changes it asked for, in order, each revision whole, or learns that they are compacted', async () => {
     await fc.assert(
-      fc.asyncProperty(watchHistory, (steps) => runWatchHistory(newHome(), steps)),
+      fc.property(watchHistory, (steps) => runWatchHistory(newHome(), steps)),
       // LMDB gets fewer runs, because its transactions are real.
       { numRuns: name === 'memory' ? 150 : 30 },
     );

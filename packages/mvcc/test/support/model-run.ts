@@ -3,7 +3,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict';
 import { unreachable } from '@reknit/base';
 import { type KeySpace, type MemoryPagesHome, memoryPagesHome, type PagesHome, type RangeRequest } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { variant } from '../../../../tests/support/variant.js';
 import { Model, type ModelRange } from './model.js';
 import {

@@ -13,7 +13,7 @@ import {
   type WatchRequest,
   type WatchStream,
 } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { variant } from '../../../../tests/support/variant.js';
 import {
   bytes,

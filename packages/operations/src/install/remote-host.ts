@@ -123,7 +123,7 @@ export class RemoteHost {
 rm -rf $scratch ${next}; (umask 022; mkdir -p /opt); mkdir $scratch
 tar -xzof - -C $scratch; chmod -R go-w,a+rX $scratch/reknit
 $scratch/reknit/bin/reknit --version
-(cd $scratch/reknit; node/bin/node -e 'require("lmdb"); require("@node-rs/crc32")')
+(cd $scratch/reknit; node/bin/node -e 'require("lmdb")')
 sync -f $scratch; mv $scratch/reknit ${next}`;
     await this.shell.run('unpack and run Reknit', script, { input: createReadStream(tarball) }).catch((error: unknown) => {
       if (!(error instanceof HostError && error.message.includes('libatomic.so'))) throw error;

@@ -1,13 +1,13 @@
 import { createRedactor } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { secretValues, spellingsOf, withoutOpenAddresses, withoutSecrets } from '../../src/bundle/redact.js';
 
 const redacted = (text: string): string => createRedactor([])(text);
 
-test('a known secret is found wherever it stands, however it is escaped', () => {
+test('a known secret is found wherever it stands, however it is escaped', async () => {
   const secret = fc.string({ minLength: 6, maxLength: 40 }).filter((text) => !'(left out)'.includes(text));
-  fc.assert(
+  await fc.assert(
     fc.property(secret, fc.string(), fc.string(), (known, before, after) => {
       const redact = createRedactor([known]);
       const escaped = JSON.stringify({ text: `${before}|${known}|${after}` });

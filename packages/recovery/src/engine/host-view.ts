@@ -95,7 +95,6 @@ export class LiveView implements SubjectView {
     const quorum = state.kind === 'living' ? host.driver.surroundings(subject).quorum : undefined;
     const backOff = { ...settings.backOff, restartsMax: policy.budget?.repairs ?? settings.backOff.restartsMax };
     return {
-      // In Node.js 20, each field that is added after a leading spread costs a microsecond.
       retired: this.retired(),
       ...agentView(host),
       ...(host.roles.isOwedStart(subject) && { restraints: [] }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   againstMedian,
@@ -27,8 +27,8 @@ describe('hysteresis', () => {
     expect(hysteresis.failing).toBe(true);
   });
 
-  test('it fails after as many in a row as asked for, and is well after as many', () => {
-    fc.assert(
+  test('it fails after as many in a row as asked for, and is well after as many', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 5 }), (failures, successes) => {
         const hysteresis = new Hysteresis({ failures, successes });
         const after = (reading: 'good' | 'bad', times: number): readonly boolean[] =>
@@ -87,10 +87,10 @@ describe('a page of metrics', () => {
     expect(sample?.labels.get('path')).toBe('C:\\DIR\\FILE.TXT');
   });
 
-  test('whatever labels and value a sample has, it is read as it was written', () => {
+  test('whatever labels and value a sample has, it is read as it was written', async () => {
     const name = fc.stringMatching(/^[a-z_][a-z0-9_]{0,8}$/);
     const labels = fc.dictionary(name, fc.string({ maxLength: 12 }), { maxKeys: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(name, labels, fc.double({ noNaN: true }), (metric, carried, value) => {
         const escaped = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
         const inside = Object.entries(carried).map(([label, text]) => `${label}="${escaped(text)}"`);
@@ -102,8 +102,8 @@ describe('a page of metrics', () => {
     );
   });
 
-  test('any text at all is borne', () => {
-    fc.assert(fc.property(fc.string(), fc.string({ minLength: 1 }), (text, name) => void samplesNamed(text, name)));
+  test('any text at all is borne', async () => {
+    await fc.assert(fc.property(fc.string(), fc.string({ minLength: 1 }), (text, name) => void samplesNamed(text, name)));
   });
 });
 
@@ -270,9 +270,9 @@ describe('a clock', () => {
     expect(againstMedian([reading('n1', 0), reading('n2', 60_000)], 0).size).toBe(0);
   });
 
-  test('a minority of wrong clocks accuses no right one', () => {
+  test('a minority of wrong clocks accuses no right one', async () => {
     const walls = fc.array(fc.integer({ min: -100, max: 100 }), { minLength: 4, maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(walls, fc.array(fc.integer({ min: -1e7, max: 1e7 }), { maxLength: 4 }), (right, all) => {
         const wrong = all.slice(0, Math.max(0, right.length - 1));
         const readings = [

@@ -1,5 +1,5 @@
 import { render } from '@reknit/base/codes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withCodedFindings } from '../../src/diagnose/coded-findings.js';
 import {
@@ -165,19 +165,19 @@ describe('a diagnosis', () => {
   });
   const facts = told.map((known): Facts => ({ ...bareFacts('n1', 0), ...known }));
 
-  it('of crash is never made without the kernel: a process that is gone, or its exit status', () => {
-    fc.assert(
+  it('of crash is never made without the kernel: a process that is gone, or its exit status', async () => {
+    await fc.assert(
       fc.property(facts, (some) => some.processState === 'gone' || some.exit !== undefined || diagnose(some).verdict !== 'crash'),
     );
   });
 
-  it('of crash is never made while the kernel says that the process lives', () => {
+  it('of crash is never made while the kernel says that the process lives', async () => {
     const living = fc.constantFrom('running' as const, 'stopped' as const, 'blocked' as const);
-    fc.assert(fc.property(facts, living, (some, processState) => diagnose({ ...some, processState }).verdict !== 'crash'));
+    await fc.assert(fc.property(facts, living, (some, processState) => diagnose({ ...some, processState }).verdict !== 'crash'));
   });
 
-  it('is always made of an unannounced end that the kernel confirms', () => {
-    fc.assert(
+  it('is always made of an unannounced end that the kernel confirms', async () => {
+    await fc.assert(
       fc.property(facts, (some) => {
         const { verdict } = diagnose({ ...some, processState: 'gone', plannedStop: undefined });
         return verdict === (some.exits.length === 5 ? 'crash-loop' : 'crash');
@@ -185,8 +185,8 @@ describe('a diagnosis', () => {
     );
   });
 
-  it('of a living process never comes from silence alone, nor from one that answers', () => {
-    fc.assert(
+  it('of a living process never comes from silence alone, nor from one that answers', async () => {
+    await fc.assert(
       fc.property(facts, (some) => {
         const { verdict } = diagnose({ ...some, plannedStop: undefined });
         if (verdict !== 'hang' && verdict !== 'blocked-loop') return true;
@@ -202,8 +202,8 @@ describe('a diagnosis', () => {
     expect(text).toContain('not crash: explained by crash-loop');
   });
 
-  it('has a confidence between 0 and 1, and none without a verdict', () => {
-    fc.assert(
+  it('has a confidence between 0 and 1, and none without a verdict', async () => {
+    await fc.assert(
       fc.property(facts, (some) => {
         const { verdict, confidence } = diagnose(some);
         return verdict === 'not-enough-evidence' ? confidence === 0 : confidence > 0.5 && confidence <= 1;
@@ -213,8 +213,8 @@ describe('a diagnosis', () => {
 });
 
 describe('the back-off', () => {
-  it('restarts at once the first time, then waits longer each time, up to the cap', () => {
-    fc.assert(
+  it('restarts at once the first time, then waits longer each time, up to the cap', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 60 }),
         fc.double({ min: 0, max: 0.999, noNaN: true }),

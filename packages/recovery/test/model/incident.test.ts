@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   amend,
@@ -45,8 +45,8 @@ function lives(phases: readonly Phase[]): Incident[] {
 }
 
 describe('an incident', () => {
-  it('never goes backwards, whatever moves are tried', () => {
-    fc.assert(
+  it('never goes backwards, whatever moves are tried', async () => {
+    await fc.assert(
       fc.property(fc.array(anyPhase, { maxLength: 30 }), (phases) => {
         const records = lives(phases);
         for (let at = 1; at < records.length; at++) expect(compareProgress(records[at]!, records[at - 1]!)).toBeGreaterThan(0);
@@ -55,8 +55,8 @@ describe('an incident', () => {
     );
   });
 
-  it('is resolved only with the boot that was verified', () => {
-    fc.assert(
+  it('is resolved only with the boot that was verified', async () => {
+    await fc.assert(
       fc.property(fc.array(anyPhase, { maxLength: 30 }), (phases) => {
         const records = lives(phases);
         const last = records.at(-1)!;
@@ -90,8 +90,8 @@ describe('an incident', () => {
     }
   });
 
-  it('merges to the further copy, in whatever order copies meet', () => {
-    fc.assert(
+  it('merges to the further copy, in whatever order copies meet', async () => {
+    await fc.assert(
       fc.property(fc.array(anyPhase, { maxLength: 20 }), fc.nat(20), fc.nat(20), (phases, a, b) => {
         const records = lives(phases);
         const left = records[a % records.length]!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   ACTIVITIES,
@@ -259,7 +259,7 @@ it('the local verdict leaves out other hosts and their instances, but not the st
   expect([local(SERVED), local(REFUSED)]).toEqual(['healthy', 'degraded']);
 });
 
-it('nothing is healthy without fresh evidence for every host, instance and the store', () => {
+it('nothing is healthy without fresh evidence for every host, instance and the store', async () => {
   const ages = fc.constantFrom(0, 0, 0, 0, 1000, FRESH_MS + 1, undefined);
   const activity = fc.constantFrom('serving', 'serving', 'serving', 'elsewhere', 'elsewhere', ...ACTIVITIES);
   const anyHost = fc.record({
@@ -268,7 +268,7 @@ it('nothing is healthy without fresh evidence for every host, instance and the s
     activities: fc.tuple(activity, activity),
   });
   let healthy = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(anyHost, anyHost), (drawn) => {
       const hosts = drawn.map(({ ageMs, store, activities }, at) =>
         host('ab'[at], { store, subjects: activities.map((each, index) => web(index + 1, each)) }, { ageMs }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { amend, chapterOf, enter, type Incident, incidentId, type Phase, type Span } from '../../src/index.js';
 import { detectedIncident } from '../support/incidents.js';
@@ -70,9 +70,9 @@ test('what follows a hand-over to a human is a chapter of its own, and repeats n
   expect(second.children.map(({ name }) => name)).toEqual(['escalated', 'verifying']);
 });
 
-test('no span ends before it begins, whatever the clocks said', () => {
+test('no span ends before it begins, whatever the clocks said', async () => {
   const moment = fc.integer({ min: 0, max: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(moment, { minLength: 5, maxLength: 5 }), ([a, b, c, d, e]) => {
       const incident = through(
         opened(),

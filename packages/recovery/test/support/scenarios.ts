@@ -1,5 +1,5 @@
 // Draws scenarios. Most events meet the first subject and follow each other closely, because defects hide where two things overlap.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Ladder, Policy } from '../../src/index.js';
 import type { Event, Happening, Scenario } from './scenario.js';
 

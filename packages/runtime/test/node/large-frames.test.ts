@@ -1,6 +1,6 @@
 // A large frame's checksum is put together from those that its chunks carry.
 import { concatBytes, crc32c } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { carriedBytes, checksummedRuns, flipIn, flips, patternOf, sumOf } from '../../../../tests/support/large-bytes.js';
 import { MAX_FRAME_BYTES } from '../../src/index.js';
@@ -18,8 +18,8 @@ function received(wire: Uint8Array, readBytes: number): readonly Uint8Array[] {
 
 const readSizes = fc.integer({ min: 1000, max: 200_000 });
 
-test('it has the checksum of its bytes, and is not delivered once any of them has changed on the wire', () => {
-  fc.assert(
+test('it has the checksum of its bytes, and is not delivered once any of them has changed on the wire', async () => {
+  await fc.assert(
     fc.property(carriedBytes, carriedBytes, readSizes, flips, (first, second, readBytes, flip) => {
       const wire = wireOf(patternOf(40, 1), first(), patternOf(13, 2), second());
       expect(new DataView(wire.buffer).getUint32(4, true)).toBe(crc32c(wire.subarray(8)));
@@ -30,8 +30,8 @@ test('it has the checksum of its bytes, and is not delivered once any of them ha
   );
 });
 
-test('a value that is passed on is not read again, and is refused if it has changed in between', () => {
-  fc.assert(
+test('a value that is passed on is not read again, and is refused if it has changed in between', async () => {
+  await fc.assert(
     fc.property(readSizes, flips, (readBytes, flip) => {
       const value = received(wireOf(patternOf(100_000, flip.at)), readBytes)[0]!.subarray(50);
       expect(checksummedRuns(() => wireOf(value))).toEqual([]);
@@ -43,8 +43,8 @@ test('a value that is passed on is not read again, and is refused if it has chan
   );
 });
 
-test('lent frames arrive whole in reused memory, and are not delivered once they have changed on the wire', () => {
-  fc.assert(
+test('lent frames arrive whole in reused memory, and are not delivered once they have changed on the wire', async () => {
+  await fc.assert(
     fc.property(readSizes, flips, (readBytes, flip) => {
       const sent = [300_000, 7, 250_000, 0, 310_000, 280_000].map((length, at) => patternOf(length, at));
       const wire = concatBytes(sent.map((frame) => wireOf(frame)));

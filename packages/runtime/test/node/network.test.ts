@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import { crc32c } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { type CloseReason, MAX_FRAME_BYTES } from '../../src/index.js';
@@ -126,7 +126,7 @@ test('the header is length and CRC-32C, little-endian, however the frame is cut 
   expect([header.readUInt32LE(0), header.readUInt32LE(4)]).toEqual([3, crc32c(Uint8Array.of(1, 2, 3))]);
 });
 
-test('frames are the same however the stream is cut', () => {
+test('frames are the same however the stream is cut', async () => {
   const payloads = fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 12 });
   const property = fc.property(payloads, fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }), (all, cuts) => {
     const stream = Buffer.concat(all.flatMap((payload) => [frameHeader([payload], payload.length), payload]));
@@ -139,7 +139,7 @@ test('frames are the same however the stream is cut', () => {
     }
     expect(frames).toEqual(all.map((payload) => [...payload]));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test('nothing is delivered after the receiver has closed within a chunk', () => {

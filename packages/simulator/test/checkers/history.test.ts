@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkLinearizability, History, historyFromLines, historyToLines, MalformedHistoryError } from '../../src/index.js';
 import { randomOperations } from './random-histories.js';
@@ -35,8 +35,8 @@ describe('a history', () => {
     expect(() => history.begin(1, put('b'), 3)).toThrow(/room/);
   });
 
-  it('is the same after it was written as lines and read back, and goes on numbering', () => {
-    fc.assert(
+  it('is the same after it was written as lines and read back, and goes on numbering', async () => {
+    await fc.assert(
       fc.property(fc.integer(), (seed) => {
         const operations = randomOperations(seed, { operations: 40, clients: 4, keys: 2, unknowns: 0.2, previous: true });
         const restored = historyFromLines([...historyToLines(operations), '']);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkLostAndStale, type FinalRead, judgeHistory, type KnownState, type Operation } from '../../src/index.js';
 import { randomExecution, seeded } from './random-histories.js';
@@ -20,8 +20,8 @@ function execute(seed: number): { readonly operations: readonly Operation[]; rea
 }
 
 describe('nothing is called lost or stale', () => {
-  it('in any execution of a single store', () => {
-    fc.assert(
+  it('in any execution of a single store', async () => {
+    await fc.assert(
       fc.property(fc.integer(), (seed) => {
         const { operations, final } = execute(seed);
         expect(judgeHistory(operations, final)).toMatchObject({
@@ -65,8 +65,8 @@ describe('an acknowledged write is lost', () => {
     expect(checkLostAndStale(script(lines), atTheEnd(saw('c', 4), 4)).lost).toBe(1);
   });
 
-  it('for each single acknowledged write that a store drops before its last read', () => {
-    fc.assert(
+  it('for each single acknowledged write that a store drops before its last read', async () => {
+    await fc.assert(
       fc.property(fc.integer(), (seed) => {
         const { operations, final } = execute(seed);
         const newest = [...final].find(([, { state }]) => state.kind === 'value');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkRevisionOrder, type RevisionRule } from '../../src/index.js';
 import { randomOperations } from './random-histories.js';
@@ -10,8 +10,8 @@ function rulesBroken(lines: readonly Line[]): readonly RevisionRule[] {
 }
 
 describe('revisions', () => {
-  it('are in order in every execution of a single store', () => {
-    fc.assert(
+  it('are in order in every execution of a single store', async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.boolean(), (seed, previous) => {
         const operations = randomOperations(seed, { operations: 200, clients: 5, keys: 4, unknowns: 0.1, previous });
         expect(checkRevisionOrder(operations)).toEqual({ kind: 'ordered' });

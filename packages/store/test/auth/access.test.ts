@@ -1,6 +1,6 @@
 import { createPutRequest, createRequestOp, createTxnRequest } from '@reknit/etcd-api';
 import { memoryPagesHome, openKeySpace } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { Access } from '../../src/auth/access.js';
 import { AuthErrors } from '../../src/auth/errors.js';
@@ -24,7 +24,7 @@ test('a transaction has each of its leases checked, and only once', () => {
   expect(check(1n, 1n, 2n)).toBe(AuthErrors.permissionDenied);
 });
 
-test('a lease may be used if all its keys may, and one permission for all of them spares the look at each', () => {
+test('a lease may be used if all its keys may, and one permission for all of them spares the look at each', async () => {
   const permissions = [
     ['b', 'd'],
     ['e', 'f'],
@@ -33,7 +33,7 @@ test('a lease may be used if all its keys may, and one permission for all of the
     authRecordOf({ enabled: true, users: [{ name: 'u', roles: ['r'] }], roles: [{ name: 'r', permissions }] }),
   );
   const puts = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'bb', 'c', 'd', 'e', 'f'), fc.constantFrom(0n, 1n, 1n)));
-  fc.assert(
+  await fc.assert(
     fc.property(puts, (steps) => {
       const space = openKeySpace(memoryPagesHome(), { branch: 'b' });
       space.grantLease({ id: 1n, ttl: 10, index: 1 });

@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import { encodeAuthRoleAddRequest, encodeAuthUserGrantRoleRequest } from '@reknit/etcd-api';
 import { type KeySpace, memoryPagesHome, openKeySpace, SortedMap } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { accessOf } from '../../src/auth/access.js';
 import { applyAuth } from '../../src/auth/apply-auth.js';
@@ -65,7 +65,7 @@ test.each([{}, { alarms: [{ member: 'a', kind: 'nospace' }] }])('beside %j the s
   expect(utf8Decode(space.configuration)).toBe(JSON.stringify({ ...others, auth }));
 });
 
-test('after any changes the counted length is that of the text', () => {
+test('after any changes the counted length is that of the text', async () => {
   const kinds = fc.constantFrom(
     AuthChange.roleAdd,
     AuthChange.roleDelete,
@@ -74,7 +74,7 @@ test('after any changes the counted length is that of the text', () => {
     AuthChange.userGrantRole,
   );
   const names = fc.constantFrom('a', '"', '\u00e9\u{1f511}');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(kinds, names, names), { minLength: 15 }), (steps) => {
       const space = spaceWith({});
       for (const [operation, name, role] of steps) {

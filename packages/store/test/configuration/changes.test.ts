@@ -1,6 +1,6 @@
 import { newestLevel } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Change,
@@ -204,7 +204,7 @@ it('an incarnation is pinned once: another directory never speaks for the member
   expect(pinned(known!, id(4), 'n4', 'another disk')).toBeUndefined();
 });
 
-it('whatever is asked, versions rise by one, a voter leaves only by a plan, and who was removed stays removed', () => {
+it('whatever is asked, versions rise by one, a voter leaves only by a plan, and who was removed stays removed', async () => {
   const at = fc.integer({ min: 1, max: 6 });
   const change = fc.oneof<fc.Arbitrary<Change>[]>(
     fc.record({ at, learner: fc.boolean() }).map((of) => addition(of.at, of.learner)),
@@ -216,7 +216,7 @@ it('whatever is asked, versions rise by one, a voter leaves only by a plan, and 
     fc.constantFrom('raft' as const, 'paxos' as const).map((protocol) => ({ kind: 'switch', protocol })),
     fc.constant({ kind: 'cancel', plan: undefined }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.record({ change, finish: fc.boolean() }), { maxLength: 30 }), (steps) => {
       let now = THREE;
       for (const { change: wanted, finish } of steps) {

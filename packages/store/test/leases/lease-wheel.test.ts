@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeaseWheel, type WheelTimer } from '../../src/group/leases/lease-wheel.js';
 import { LeaseClock } from '../../src/group/leases/lessor.js';
@@ -16,9 +16,9 @@ const step = fc.oneof(
 );
 
 describe('the wheel', () => {
-  it('gives each timer once, never before its newest deadline and at most a bucket after it', () => {
+  it('gives each timer once, never before its newest deadline and at most a bucket after it', async () => {
     const steps = fc.array(step, { minLength: 10, maxLength: 200, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat({ max: 1_000_000 }), (all, start) => {
         let time = start;
         const wheel = new LeaseWheel<Timer>(time);

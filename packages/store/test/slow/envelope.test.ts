@@ -1,5 +1,5 @@
 import { MalformedBytesError } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkEnvelope, Envelope, EnvelopeSealer, type Operation } from '../../src/group/envelope.js';
 
@@ -16,8 +16,8 @@ const writes = fc.array(
 );
 
 describe('envelopes', () => {
-  it('give back what was sealed in them, however many were sealed since', () => {
-    fc.assert(
+  it('give back what was sealed in them, however many were sealed since', async () => {
+    await fc.assert(
       fc.property(writes, fc.nat(0xffff_ffff), (all, origin) => {
         const sealer = new EnvelopeSealer(origin);
         const sealed = all.map(({ operation, sequence, request }) => sealer.seal(operation, sequence, request));
@@ -30,9 +30,9 @@ describe('envelopes', () => {
     );
   });
 
-  it('open exactly if they pass the check, and nothing but MalformedBytesError comes of any bytes', () => {
+  it('open exactly if they pass the check, and nothing but MalformedBytesError comes of any bytes', async () => {
     const known = fc.uint8Array({ minLength: 12, maxLength: 20 }).map((bytes) => new Uint8Array([1, bytes[0]! % 6, ...bytes]));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 20 }), known), (bytes) => {
         const outcomes = [checkEnvelope, (payload: Uint8Array) => new Envelope().open(payload)].map((read) => {
           try {

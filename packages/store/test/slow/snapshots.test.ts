@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { createPutRequest } from '@reknit/etcd-api';
 import { type KeySpace, memoryPagesHome, openKeySpace } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Snapshots } from '../../src/group/snapshots.js';
 
@@ -253,11 +253,11 @@ describe('a transfer', () => {
     expect(transfer.outcomes).toEqual(['installed']);
   });
 
-  it('ends in the state of its source, or not at all, however often its link breaks and its sender restarts', () => {
+  it('ends in the state of its source, or not at all, however often its link breaks and its sender restarts', async () => {
     const faults = fc.array(fc.tuple(fc.integer({ min: 1, max: 25 }), fc.constantFrom('break', 'restart', 'wait')), {
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(faults, (each) => {
         const transfer = new Transfer(source);
         for (const [steps, fault] of each) {

@@ -2,7 +2,7 @@
 import { concatBytes } from '@reknit/base';
 import { createWatchResponse, decodeWatchResponse, encodeWatchResponse } from '@reknit/etcd-api';
 import { WatchBatch, type WatchEvent } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeBatch, encodeEvents, encodeFragments, markOf } from '../../src/api/watch/answers.js';
 
@@ -21,8 +21,8 @@ const event: fc.Arbitrary<WatchEvent> = fc.record({
 });
 const header = { clusterId: 1n << 63n, memberId: 7n, revision: 300, raftTerm: 2 };
 
-it('a shared answer has the bytes of an answer of its own, field by field in order, for every watcher', () => {
-  fc.assert(
+it('a shared answer has the bytes of an answer of its own, field by field in order, for every watcher', async () => {
+  await fc.assert(
     fc.property(
       fc.array(event, { minLength: 1, maxLength: 5 }),
       fc.array(fc.bigInt({ min: -1n, max: 1n << 40n }), { minLength: 1 }),
@@ -37,10 +37,10 @@ it('a shared answer has the bytes of an answer of its own, field by field in ord
   );
 });
 
-it('events that were encoded ahead give fragments that are full but not too large', () => {
+it('events that were encoded ahead give fragments that are full but not too large', async () => {
   const whole = (fields) => encodeWatchResponse(createWatchResponse({ header, watchId: 3n, ...fields }));
   const parts = fc.array(fc.array(event, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, fc.integer({ min: 1, max: 3000 }), (ahead, bytesMax) => {
       const events = ahead.flat();
       const batch = new WatchBatch(events, 300, 0, ahead.map(encodeEvents));

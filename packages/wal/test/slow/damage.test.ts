@@ -1,5 +1,5 @@
 import { DiskError, type DiskFile } from '@reknit/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type GroupId, type LogHardState, openWal, type WalGroupLog, type WalOpened } from '../../src/index.js';
 import {
@@ -232,7 +232,7 @@ describe('a damaged log', () => {
     expect(bench.tryOpen()).toMatchObject({ ok: true, repaired: [] });
   });
 
-  it('never loses or invents anything when blocks are cut off, zeroed, repeated or swapped', () => {
+  it('never loses or invents anything when blocks are cut off, zeroed, repeated or swapped', async () => {
     const { bench, content, hardState } = tenEntries();
     const [path] = [...bench.files()].find(([name]) => name === find(bench, '5'.repeat(900)).path)!;
     const place = fc.nat({ max: 24 }).map((sector) => sector * SECTOR);
@@ -240,7 +240,7 @@ describe('a damaged log', () => {
       fc.record({ kind: fc.constant('cut' as const), one: fc.nat({ max: 14_000 }), other: fc.constant(0) }),
       fc.record({ kind: fc.constantFrom('erase', 'repeat', 'swap'), one: place, other: place }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(damage, ({ kind, one, other }) => {
         const fresh = tenEntries().bench;
         const target = fresh.machine.disk;
@@ -262,13 +262,13 @@ describe('a damaged log', () => {
     );
   });
 
-  it('never loses or invents anything by one flipped bit: all of it is there or named as damaged, or it is refused untouched', () => {
+  it('never loses or invents anything by one flipped bit: all of it is there or named as damaged, or it is refused untouched', async () => {
     const { bench, content, hardState } = tenEntries();
     const files = [...bench.files()].map(([path, bytes]) => ({ path, size: bytes.length }));
     const flip = fc.constantFrom(...files).chain(({ path, size }) => {
       return fc.record({ path: fc.constant(path), offset: fc.nat({ max: Math.min(size, 14_000) - 1 }), bit: fc.nat({ max: 7 }) });
     });
-    fc.assert(
+    await fc.assert(
       fc.property(flip, ({ path, offset, bit }) => {
         const fresh = tenEntries().bench;
         fresh.machine.disk.corrupt(path, offset, 1 << bit);
@@ -289,14 +289,14 @@ describe('a damaged log', () => {
     );
   });
 
-  it('never loses or invents a slot or an epoch by one flipped bit, either', () => {
+  it('never loses or invents a slot or an epoch by one flipped bit, either', async () => {
     const { bench, content } = slotsAfterEntries();
     const files = [...bench.files()].map(([path, bytes]) => ({ path, size: bytes.length }));
     const flip = fc.constantFrom(...files).chain(({ path, size }) => {
       return fc.record({ path: fc.constant(path), offset: fc.nat({ max: Math.min(size, 16_000) - 1 }), bit: fc.nat({ max: 7 }) });
     });
     let mended = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(flip, ({ path, offset, bit }) => {
         const fresh = slotsAfterEntries().bench;
         fresh.machine.disk.corrupt(path, offset, 1 << bit);

@@ -4,7 +4,7 @@
 // holds the package's modules open, which costs no memory, and loads them from these descriptors once the package has changed.
 
 import { existsSync, openSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import nodeModule from 'node:module';
+import { registerHooks } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { attempt } from '@reknit/base';
@@ -12,34 +12,8 @@ import { say } from '@reknit/base/codes';
 import type { Problem } from '@reknit/recovery';
 import { nodePath } from '@reknit/runtime/node';
 
-/** These hooks of the module loader have no file, because that would be gone too. */
-const HOOKS = `
-import { readFileSync } from 'node:fs';
-let held;
-export const initialize = (descriptors) => void (held = descriptors);
-export function resolve(specifier, context, next) {
-  const url = specifier.startsWith('./') ? new URL(specifier, context.parentURL).href : specifier;
-  return held.has(url) ? { url, shortCircuit: true } : next(specifier, context);
-}
-export const load = (url, context, next) =>
-  held.has(url) ? { format: 'module', source: readFileSync('/proc/self/fd/' + held.get(url)), shortCircuit: true } : next(url, context);`;
-
-type Hook<Context> = (name: string, context: Context, next: (name: string, context: Context) => object) => object;
-
-/** The types of Node.js 20 lack this. */
-interface HooksInThread {
-  registerHooks(hooks: { resolve: Hook<{ readonly parentURL?: string }>; load: Hook<object> }): void;
-}
-
-/** From this version on `register` prints a warning. Its successor is missing in Node.js 20. */
-const REGISTER_DEPRECATED_IN = 26;
-
 function loadFrom(held: ReadonlyMap<string, number>): void {
-  if (Number.parseInt(process.versions.node, 10) < REGISTER_DEPRECATED_IN) {
-    nodeModule.register(`data:text/javascript,${encodeURIComponent(HOOKS)}`, { data: held });
-    return;
-  }
-  (nodeModule as unknown as HooksInThread).registerHooks({
+  registerHooks({
     resolve(specifier, context, next) {
       const { parentURL } = context;
       const url = specifier.startsWith('./') && parentURL !== undefined ? new URL(specifier, parentURL).href : specifier;

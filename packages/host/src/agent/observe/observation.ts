@@ -70,9 +70,8 @@ const wantsTraces = (environment: ObservationOptions['environment']): boolean =>
     (endpoint) => endpoint !== undefined && endpoint !== '',
   );
 
-/** npm refuses the SDK 2 beside a later API, and a later exporter needs Node.js 22. */
 const INSTALL_TRACES =
-  'npm install @opentelemetry/api@1.9 @opentelemetry/resources@2 @opentelemetry/sdk-trace-base@2 @opentelemetry/exporter-trace-otlp-http@0.223';
+  'npm install @opentelemetry/api @opentelemetry/resources @opentelemetry/sdk-trace @opentelemetry/exporter-trace-otlp-http';
 
 /** The installed package has OpenTelemetry only as an optional peer. Without it the agent goes on, and exports nothing. */
 async function loadTraces({ events, observer, clock, warn }: ObservationOptions): Promise<Traces | undefined> {

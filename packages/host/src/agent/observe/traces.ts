@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import { type Attributes, type Context, ROOT_CONTEXT, SpanStatusCode, TraceFlags, type Tracer, trace } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
-import { BasicTracerProvider, BatchSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { type Chapter, chapterOf, type Incident, isClosed, type Mark, type Span } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import type { EventLog } from '../event-log.js';
@@ -28,7 +28,7 @@ const SEND_TIMEOUT_MS = 5000;
 /** The endpoint and headers come from the environment: `OTEL_EXPORTER_OTLP_ENDPOINT` and its siblings. */
 export function startTraces(events: EventLog, observer: string, clock: Clock): Traces {
   const ids = new ComputedIds();
-  const provider = new BasicTracerProvider({
+  const provider = new TracerProvider({
     resource: resourceFromAttributes({
       'service.name': 'reknit-agent',
       'service.instance.id': observer,
@@ -36,7 +36,8 @@ export function startTraces(events: EventLog, observer: string, clock: Clock): T
     }).merge(detectResources({ detectors: [envDetector] })),
     idGenerator: ids,
     spanProcessors: [
-      new BatchSpanProcessor(new OTLPTraceExporter({ timeoutMillis: SEND_TIMEOUT_MS }), {
+      new BatchSpanProcessor({
+        exporter: new OTLPTraceExporter({ timeoutMillis: SEND_TIMEOUT_MS }),
         maxQueueSize: QUEUE_MAX,
         scheduledDelayMillis: SEND_AFTER_MS,
         exportTimeoutMillis: SEND_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeMessage, encodeMessage, type GossipMessage } from '../../../src/agent/gossip/gossip-message.js';
 import { Sealer } from '../../../src/agent/gossip/seal.js';
@@ -57,9 +57,9 @@ describe('a message', () => {
     expect(decodeMessage(utf8Encode(JSON.stringify({ kind: 'views', views: { ...views, owns: [command] } })))).toBeUndefined();
   });
 
-  test('any bytes at all are borne', () => {
-    fc.assert(fc.property(fc.uint8Array(), (bytes) => void decodeMessage(bytes)));
-    fc.assert(fc.property(fc.jsonValue(), (value) => void decodeMessage(utf8Encode(JSON.stringify(value)))));
+  test('any bytes at all are borne', async () => {
+    await fc.assert(fc.property(fc.uint8Array(), (bytes) => void decodeMessage(bytes)));
+    await fc.assert(fc.property(fc.jsonValue(), (value) => void decodeMessage(utf8Encode(JSON.stringify(value)))));
   });
 });
 

@@ -1,7 +1,7 @@
 // Strangers at an agent's gossip port, over a simulated network.
 import type { CloseReason, Runtime, Session } from '@reknit/runtime';
 import { createWorld, type World } from '@reknit/runtime/simulated';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { encodeMessage, type GossipMessage } from '../../../src/agent/gossip/gossip-message.js';
 import { PeerSessions } from '../../../src/agent/gossip/peer-sessions.js';
@@ -63,7 +63,7 @@ describe('a stranger', () => {
     await sessionsOf('a');
     const friend = await sessionsOf('b');
     const runtime = world.machine('stranger').boot();
-    const frames = fc.sample(fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 5 }), { numRuns: 40, seed: 7 });
+    const frames = await fc.sample(fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 5 }), { numRuns: 40, seed: 7 });
     for (const each of frames) strangerFrom(runtime, [new Uint8Array(16), ...each]);
     sendAck(friend, 1, 5000);
     expect(heard).toEqual([ack(1)]);

@@ -23,7 +23,7 @@ export async function bundleAgent(directory: string): Promise<string> {
     input: AGENT_PROGRAM,
     platform: 'node',
     // The sources are written in a language that is newer than the oldest Node.
-    transform: { target: 'node20' },
+    transform: { target: 'node26' },
     resolve: { conditionNames: ['source', 'node', 'import'] },
     output: { file, format: 'esm', codeSplitting: false },
     logLevel: 'silent',

@@ -1,6 +1,6 @@
 import { ByteWriter, crc32c } from '@reknit/base';
 import { CorruptRecordError, DamagedStateError, FormatError, openKeySpace, type PagesHome, type PageWrite } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { carriedBytes, flipIn, flips } from '../../../../../tests/support/large-bytes.js';
 import { backEnds, closing } from '../../suite/back-ends.js';
@@ -73,7 +73,7 @@ describe.each(backEnds())('damage on $name', ({ name, newHome }) => {
   });
 
   test('a large record, whose checksum was carried, is read until a byte of it changes', async () => {
-    const property = fc.asyncProperty(carriedBytes, flips, async (make, flip) => {
+    const property = fc.property(carriedBytes, flips, async (make, flip) => {
       const [home, value] = [newHome(), make()];
       const space = openSpace(home);
       granted(space.put(putOf('a', '', { value })));
@@ -91,7 +91,7 @@ describe.each(backEnds())('damage on $name', ({ name, newHome }) => {
   });
 
   test('a large value that changed in memory before it was stored is never read from the pages', async () => {
-    const property = fc.asyncProperty(carriedBytes, flips, async (make, flip) => {
+    const property = fc.property(carriedBytes, flips, async (make, flip) => {
       const [space, value] = [closing(openSpace(newHome())), make()];
       // The ends are read again, so only what lies between them is protected.
       flipIn(value.subarray(8192, -8192), flip);

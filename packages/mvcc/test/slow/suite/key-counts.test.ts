@@ -1,6 +1,6 @@
 // A job counts by blocks, and `range` counts by a plain scan. They must always agree.
 import { type KeySpace, memoryPagesHome, type RangeRequest } from '@reknit/mvcc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { backEnds } from '../../suite/back-ends.js';
 import {
@@ -87,7 +87,7 @@ async function apply(space: KeySpace, { kind, from, count, stride }: Change): Pr
 describe.each(backEnds())('counting by blocks, on $name', ({ name, newHome }) => {
   test('a job answers as a scan does, at any revision and whatever happens while it runs', async () => {
     const histories = fc.array(fc.tuple(fc.array(question, { maxLength: 3 }), change), { minLength: 4, maxLength: 10 });
-    const property = fc.asyncProperty(histories, async (history) => {
+    const property = fc.property(histories, async (history) => {
       const home = newHome();
       let space = openSpace(home);
       putMany(space, 0, KEYS / 2, { stride: 2 });

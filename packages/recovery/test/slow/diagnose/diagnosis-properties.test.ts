@@ -2,7 +2,7 @@
 // and it never finds a reason to act on a machine that is merely busy.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Action,
@@ -91,7 +91,7 @@ describe('nothing is concluded from nothing', () => {
     ),
   ];
 
-  it('a source that falls silent never adds to what speaks for a class', () => {
+  it('a source that falls silent never adds to what speaks for a class', async () => {
     const supports = (facts: Facts): ReadonlyMap<string, number> =>
       new Map(
         diagnose(facts).hypotheses.map((hypothesis) => [
@@ -99,7 +99,7 @@ describe('nothing is concluded from nothing', () => {
           hypothesis.for.reduce((sum, { weight }) => sum + (weight === 'rules-out' ? 0 : weight), 0),
         ]),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(mixed, fc.constantFrom(...erasures), (facts, erase) => {
         const before = supports(facts);
         for (const [fault, after] of supports(erase(facts))) expect(after, fault).toBeLessThanOrEqual(before.get(fault)!);
@@ -108,8 +108,8 @@ describe('nothing is concluded from nothing', () => {
     );
   });
 
-  it('whoever is to be acted on has a process that the kernel knows, or has spoken itself, or is spoken for by its store', () => {
-    fc.assert(
+  it('whoever is to be acted on has a process that the kernel knows, or has spoken itself, or is spoken for by its store', async () => {
+    await fc.assert(
       fc.property(mixed, (facts) => {
         const { verdict } = diagnose({ ...facts, processState: 'unknown', process: undefined });
         const rungs = classOf(verdict)?.ladder ?? [];
@@ -165,9 +165,9 @@ describe('what has nothing to do with it changes nothing', () => {
     { requiredKeys: [] },
   );
 
-  it.each(FAULT_NAMES)('to a diagnosis of %s', (name) => {
+  it.each(FAULT_NAMES)('to a diagnosis of %s', async (name) => {
     const facts: Facts = { ...canonicalFacts(name), servesSince: NOW - 30_000 };
-    fc.assert(
+    await fc.assert(
       fc.property(irrelevant, ({ signals = [], neighbours = [], recentIncidents = [] }) => {
         const { verdict } = diagnose({
           ...facts,
@@ -181,8 +181,8 @@ describe('what has nothing to do with it changes nothing', () => {
     );
   });
 
-  it('nor does the order in which facts are told, or classes weighed', () => {
-    fc.assert(
+  it('nor does the order in which facts are told, or classes weighed', async () => {
+    await fc.assert(
       fc.property(mixed, fc.shuffledSubarray([...CATALOGUE], { minLength: CATALOGUE.length }), (facts, catalogue) => {
         const { verdict, confidence } = diagnose(facts);
         const again = diagnose(
@@ -247,8 +247,8 @@ describe('a machine that is merely busy', () => {
       };
     });
 
-  it('is left alone', () => {
-    fc.assert(
+  it('is left alone', async () => {
+    await fc.assert(
       fc.property(busy, (facts) => {
         const { verdict } = diagnose(facts);
         expect(acts(verdict), `${verdict}`).toBe(false);

@@ -1,6 +1,6 @@
 // The agent dies before each single effect that it has (journal line, sync, start, store write), and a new one takes
 // over. Whatever the moment: one incident, finished, and never two lives of one node.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareProgress, type Incident } from '../../../src/index.js';
 import { bearKilledAgents, startNextAgent } from '../../support/killed-rejections.js';
@@ -94,7 +94,7 @@ describe('the death of an agent', () => {
 
   it('again and again, with every node down, still ends with every incident finished', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 6 }), async (deaths) => {
+      fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 6 }), async (deaths) => {
         const victims = ['n1', 'n2', 'n3'];
         const died = await run(victims, deaths);
         expectFinished({ ...died, incidents: [...died.incidents].sort((a, b) => (a.subject < b.subject ? -1 : 1)) }, victims);

@@ -1,6 +1,6 @@
 // Arbitrary faults, orders, restraints and deaths of agents, in any order. No assertion fails, no two processes of a subject overlap,
 // no change comes before its record or against a restraint, every order is answered once, and in the end all is well or paged.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { searchSize } from '../../../../../tests/support/search-size.js';
 import { play } from '../../support/scenario.js';
@@ -12,7 +12,7 @@ const LOG_LINES = 60;
 
 describe('an engine under random inputs', { timeout: 600_000 }, () => {
   it.each(['programs', 'store', 'fleet'] as const)('keeps its invariants: %s', async (kind) => {
-    const property = fc.asyncProperty(scenarios(kind), async (scenario) => {
+    const property = fc.property(scenarios(kind), async (scenario) => {
       const { violations, log } = await play(scenario);
       expect(violations, log.slice(-LOG_LINES).join('\n')).toEqual([]);
     });

@@ -1,5 +1,5 @@
 import type { Runtime } from '@reknit/runtime';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { condense, emptyMemory, type JournalEntry, remember } from '../../../src/state/journal/entries.js';
 import { Journal } from '../../../src/state/journal/journal.js';
@@ -58,8 +58,8 @@ const fold = (entries: readonly JournalEntry[]) => {
 };
 
 describe('the journal', () => {
-  it('remembers after a reopen what it was told', () => {
-    fc.assert(
+  it('remembers after a reopen what it was told', async () => {
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 60 }), (entries) => {
         const disk = new MemoryDisk();
         const journal = Journal.open(runtimeOf(disk), '/agent');
@@ -69,8 +69,8 @@ describe('the journal', () => {
     );
   });
 
-  it('condensed leads to the same memory', () => {
-    fc.assert(
+  it('condensed leads to the same memory', async () => {
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 60 }), (entries) => {
         const memory = fold(entries);
         expect(fold(condense(memory))).toEqual(memory);
@@ -119,7 +119,7 @@ describe('the journal', () => {
     expect(reopened.memory.decisions.map(({ text }) => text)).toEqual(['one', 'three']);
   });
 
-  it('leaves out a line in which any bit has changed, and keeps it apart', () => {
+  it('leaves out a line in which any bit has changed, and keeps it apart', async () => {
     const incident = detectedIncident('one');
     const line = (disk: MemoryDisk) => [...disk.files].find(([path]) => path.includes('/journal-'))![1].bytes;
     const noted = (): MemoryDisk => {
@@ -130,7 +130,7 @@ describe('the journal', () => {
       return disk;
     };
     const length = line(noted()).indexOf(10);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: length - 1 }), fc.nat({ max: 7 }), (at, bit) => {
         const disk = noted();
         line(disk)[at]! ^= 1 << bit;

@@ -1,6 +1,6 @@
 // What a crash leaves of the simulated disk.
 import { equalBytes } from '@reknit/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { DiskFile, Runtime } from '../../../src/index.js';
 import { createWorld, type DiskFaults, type Machine, type World } from '../../../src/simulated/index.js';
@@ -114,17 +114,17 @@ function runSteps(seed: number, all: readonly Step[], disk: Partial<DiskFaults>,
 }
 
 describe('a crash', () => {
-  test('keeps every byte that was synced, and of the rest whole sectors', () => {
+  test('keeps every byte that was synced, and of the rest whole sectors', async () => {
     // A write under way may also have arrived in part when its process ended, so sectors are whole only without one.
     const property = fc.property(fc.integer(), steps, (seed, all) => {
       const whole = all.filter(({ kind }) => kind !== 'write-and-crash');
       runSteps(seed, whole, {}, 'sector');
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
-  test('keeps every byte that was synced when writes are under way and sectors tear', () => {
-    fc.assert(
+  test('keeps every byte that was synced when writes are under way and sectors tear', async () => {
+    await fc.assert(
       fc.property(fc.integer(), steps, (seed, all) => runSteps(seed, all, { tornSector: 0.5 }, 'byte')),
       { numRuns: 200 },
     );
@@ -224,7 +224,7 @@ describe('names', () => {
     return { machine, runtime };
   }
 
-  test('are exactly as they were after both directories were synced', () => {
+  test('are exactly as they were after both directories were synced', async () => {
     const property = fc.property(fc.integer(), nameSteps, (seed, all) => {
       const { machine, runtime } = start(seed);
       all.forEach((step, index) => {
@@ -236,10 +236,10 @@ describe('names', () => {
       machine.crash();
       expect(contents(machine.boot())).toEqual(before);
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
-  test('that were synced and not touched since survive whatever happens beside them', () => {
+  test('that were synced and not touched since survive whatever happens beside them', async () => {
     const property = fc.property(fc.integer(), nameSteps, (seed, all) => {
       const { machine, runtime } = start(seed);
       apply(runtime, ['create', '/d/a', ''], 99);
@@ -251,7 +251,7 @@ describe('names', () => {
       machine.crash();
       expect(contents(machine.boot())['/d/a']).toBe(99);
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
   test('of a rename that was not synced are the old or the new ones, and both happen', () => {

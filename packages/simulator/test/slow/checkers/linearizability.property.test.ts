@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { leaveOut } from '../../../src/checkers/linearizability/minimise.js';
 import { checkLinearizability, type Operation } from '../../../src/index.js';
@@ -38,15 +38,15 @@ function agree(operations: readonly Operation[]): void {
 }
 
 describe('the checker and the definition', () => {
-  it('agree on every small history with unique values, unknown outcomes included', () => {
-    fc.assert(
+  it('agree on every small history with unique values, unknown outcomes included', async () => {
+    await fc.assert(
       fc.property(seeds, fc.boolean(), (seed, previous) => agree(small(seed, undefined, previous))),
       { numRuns: 1500 },
     );
   });
 
-  it('agree where values repeat and so do not tell their writer', () => {
-    fc.assert(
+  it('agree where values repeat and so do not tell their writer', async () => {
+    await fc.assert(
       fc.property(seeds, fc.boolean(), (seed, previous) => agree(small(seed, 2, previous))),
       { numRuns: 1500 },
     );
@@ -72,9 +72,9 @@ describe('the checker and the definition', () => {
     agree(operations);
   });
 
-  it('agree that the few operations which explain a violation are one by themselves', () => {
+  it('agree that the few operations which explain a violation are one by themselves', async () => {
     let violations = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const verdict = checkLinearizability(small(seed, undefined, true));
         if (verdict.kind !== 'violation') return;
@@ -89,8 +89,8 @@ describe('the checker and the definition', () => {
 });
 
 describe('a linearizable execution', () => {
-  it('is accepted, with and without revisions', () => {
-    fc.assert(
+  it('is accepted, with and without revisions', async () => {
+    await fc.assert(
       fc.property(seeds, fc.boolean(), (seed, previous) => {
         const operations = randomOperations(seed, { operations: 300, clients: 6, keys: 4, unknowns: 0.05, previous });
         expect(checkLinearizability(operations)).toEqual({ kind: 'linearizable' });
@@ -100,8 +100,8 @@ describe('a linearizable execution', () => {
     );
   });
 
-  it('stays one when any of its operations are left out by the rules of the minimiser', () => {
-    fc.assert(
+  it('stays one when any of its operations are left out by the rules of the minimiser', async () => {
+    await fc.assert(
       fc.property(seeds, fc.boolean(), (seed, previous) => {
         const next = seeded(seed);
         const { operations } = randomExecution({ next, operations: 60, clients: 5, keys: 1, unknowns: 0.1, previous });
@@ -133,8 +133,8 @@ describe('a linearizable execution', () => {
     }
   });
 
-  it('is rejected once a read answers with a value that a later acknowledged write had replaced before it began', () => {
-    fc.assert(
+  it('is rejected once a read answers with a value that a later acknowledged write had replaced before it began', async () => {
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const next = seeded(seed);
         const { operations } = randomExecution({ next, operations: 300, clients: 6, keys: 2, unknowns: 0.05, previous: false });
@@ -146,8 +146,8 @@ describe('a linearizable execution', () => {
     );
   });
 
-  it('is rejected once a read answers with a value that nobody wrote', () => {
-    fc.assert(
+  it('is rejected once a read answers with a value that nobody wrote', async () => {
+    await fc.assert(
       fc.property(seeds, (seed) => {
         const operations = randomOperations(seed, { operations: 120, clients: 4, keys: 2, unknowns: 0.1, previous: true });
         const read = operations.find(({ kind, outcome }) => kind === 'get' && outcome.kind === 'ok');
