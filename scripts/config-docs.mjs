@@ -71,8 +71,8 @@ const DATABASE_FIELDS = {
       '',
       "The variable of the component's environment with the password of a new owner.",
     ],
-    ['hba', 'list', '', 'Lines for `pg_hba.conf`.'],
     ['runJobs', 'name or false', '', 'Enables the [subscriptions and scheduled jobs](../restore.md#jobs-in-a-copy) of the copy with this name. `false` runs none.'],
+    ['hba', 'list', '', 'Lines for `pg_hba.conf`.'],
   ],
   redis: [
     ['data', 'text', 'required', 'The data directory, relative to `cwd`. Each instance needs its own.'],
