@@ -71,7 +71,12 @@ const DATABASE_FIELDS = {
       '',
       "The variable of the component's environment with the password of a new owner.",
     ],
-    ['runJobs', 'name or false', '', 'Enables the [subscriptions and scheduled jobs](../restore.md#jobs-in-a-copy) of the copy with this name. `false` runs none.'],
+    [
+      'runJobs',
+      'name or false',
+      '',
+      'Enables the [subscriptions and scheduled jobs](../restore.md#jobs-in-a-copy) of the copy with this name. `false` runs none.',
+    ],
     ['hba', 'list', '', 'Lines for `pg_hba.conf`.'],
   ],
   redis: [

@@ -37,9 +37,10 @@ ${SERVER} ${options} --datadir="$PWD/mysql-$host" --socket="$PWD/socket" --bind-
     );
     const db = { ...SLEEPER, command: ['sh', 'db.sh'], detect: [{ tcp: `127.0.0.1:${port + 25}` }] };
     const web = { ...SLEEPER, command: ['sh', '-c', 'exec sleep 3600 3>>web.log 4>web.lock'] };
+    const section = { ...fleet.section(HOSTS, port + 20), remoteCommands: true };
     const write = (name: string, ofDb: object): unknown =>
       fleet.write(name, {
-        fleet: { ...fleet.section(HOSTS, port + 20), remoteCommands: true },
+        fleet: section,
         cluster: { nodes: 'per-host', clientPort: port },
         pages: [{ command: ['sh', '-c', 'cat >> pages'] }],
         components: { db: { ...db, ...ofDb }, web },

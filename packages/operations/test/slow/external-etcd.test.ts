@@ -25,7 +25,7 @@ test('the repair of a full disk compacts the members, and never the external etc
   const platform = { ...machine, runtime, hostName: 'a', secret: Buffer.alloc(32) };
   const { driver, end } = await createAgentDriver({ config, components: config.components ?? [] }, platform, () => undefined);
   onTestFinished(async () => {
-    end();
+    await end();
     await Promise.all([member.stop(), etcd.stop()]);
   });
   const compact = () =>
