@@ -1,5 +1,5 @@
 // A deployed database gets another user and a password by `apply`, and loses both again by `rollback`, with real servers.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
@@ -46,6 +46,25 @@ describe.runIf(isRoot)('apply and rollback', { timeout: 300_000 }, () => {
     expect(ownersIn('var')).toEqual(['nobody']);
     expect(asStranger()).toContain('NOAUTH');
     expect(await must('exec', 'db', 'redis-cli', '--raw', 'get', 'kept')).toBe('yes');
+
+    // The env file loses the password, and the agent restarts both servers by itself.
+    bench.write('db.env', 'REDIS_PASSWORD=\n');
+    for (const port of [ports, ports + 1]) {
+      const env = { ...process.env, REDISCLI_AUTH: 'a-long-password' };
+      const ask = (...words: readonly string[]): string =>
+        `${spawnSync('redis-cli', ['-p', `${port}`, ...words], { env }).stdout}`;
+      const pidOf = (): string | undefined => /process_id:(\d+)/.exec(ask('info', 'server'))?.[1];
+      const killed = pidOf();
+      process.kill(Number(killed), 'SIGKILL');
+      await expect.poll(() => pidOf() ?? killed, { ...COMMAND_PACE, timeout: 60_000 }).not.toBe(killed);
+      expect(ask('config', 'get', 'requirepass')).toContain('a-long-password');
+      await expect
+        .poll(() => ask('info', 'replication'), { ...COMMAND_PACE, timeout: 60_000 })
+        .toMatch(/role:master|link_status:up/);
+    }
+    expect((await bench.command('status')).output).toContain('keeps its former password');
+    bench.write('db.env', 'REDIS_PASSWORD=a-long-password\n');
+    await healthy();
 
     await must('rollback');
     await healthy();

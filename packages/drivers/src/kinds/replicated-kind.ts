@@ -5,6 +5,8 @@ import type { BackedUpDriver, Call, Peer, ReplicationMode } from '@reknit/recove
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import type { DatabaseUpdate } from '@reknit/recovery/rollout';
 import type { PeerPaths } from '../peers/peer-paths.js';
+import type { Variables } from '../process/env-file.js';
+import type { ProcessInstance } from '../process/instantiate.js';
 import type { Launch } from '../process/launch.js';
 import type { Account, ServerPasswords } from './declared-passwords.js';
 import type { ComponentKind } from './kind.js';
@@ -70,6 +72,8 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     accounts(settings: Settings): readonly Account[];
     /** The server takes these passwords at each `start`, or it keeps them in its `data` and never reads their variables. */
     readonly passwordsFrom: 'start' | 'data';
+    /** Returns the passwords that its env files have lost, and that a start must keep. They are added to `launch` of its driver. */
+    keptPasswords?(instance: ProcessInstance, launch: Launch): Variables;
     /** Commands call it before anything starts. It changes nothing. @throws with cause and cure, if no instance could run on this machine */
     requireRunnable?(settings: Settings, options: Launch['options']): void;
     /** Like `requireRunnable`, for the declared backup. It refuses a change, but never keeps a database from starting. */

@@ -4,7 +4,8 @@ import { assert, type Millis, ownValue } from '@reknit/base';
 import type { BackedUpDriver, Call } from '@reknit/recovery';
 import type { DatabaseActivity } from '@reknit/recovery/causes';
 import type { Database, Hosted, PeerEncryption } from '../peers/peer-paths.js';
-import { prepareLaunch } from '../process/launch.js';
+import type { ProcessInstance } from '../process/instantiate.js';
+import { type Launch, prepareLaunch } from '../process/launch.js';
 import type { ProcessDriver } from '../process/process-driver.js';
 import { KINDS } from './built-in.js';
 import { checkDisks } from './check-disks.js';
@@ -156,6 +157,10 @@ export class ReplicationDrivers {
     const kind = ownValue(KINDS, component.driver);
     const self = component.replication?.peers.find((peer) => peer.subject === subject);
     assert(isReplicatedKind(kind) && self !== undefined, 'only an instance of a database has a role', () => subject);
+    const launchOf = (of: ProcessInstance): Launch['options'] => {
+      const launch = prepareLaunch(of);
+      return { ...launch.options, env: { ...launch.options.env, ...kind.replication.keptPasswords?.(of, launch) } };
+    };
     const instance = {
       component: component.name,
       mode,
@@ -165,8 +170,8 @@ export class ReplicationDrivers {
       hasProxy: proxyPort !== undefined,
       hasSentinel: sentinelPort !== undefined,
       settings: declared.target?.settings,
-      launch: () => prepareLaunch(declared).options,
-      nextLaunch: () => prepareLaunch(this.#processes().declarationOf(subject, 'next').instance).options,
+      launch: () => launchOf(declared),
+      nextLaunch: () => launchOf(this.#processes().declarationOf(subject, 'next').instance),
     };
     const opened = { declaration, instance, driver: kind.replication.open(instance) };
     this.#open.set(subject, opened);

@@ -5,6 +5,7 @@ import { ADDRESS_VARIABLE } from '../kinds/kind.js';
 import type { ReplicatedKind } from '../kinds/replicated-kind.js';
 import { connectClient, findLogin } from './client-command.js';
 import { replicaCommand, requireRunnable } from './command.js';
+import { keptPassword } from './objections.js';
 import { DEFAULT_ACCOUNT, requirePassword } from './passwords.js';
 import { probe } from './ping.js';
 import { RedisDriver } from './redis-driver.js';
@@ -31,6 +32,7 @@ export const redisKind: ReplicatedKind<RedisSettings> = {
     directories: ({ data }) => [data],
     accounts: () => [DEFAULT_ACCOUNT],
     passwordsFrom: 'start',
+    keptPasswords: keptPassword,
     hasSentinel: true,
     requireRunnable,
     requireSetUp: (_, { env }) =>
