@@ -81,7 +81,9 @@ test('a dropped database stays missing under a new agent, after a restart, and a
   await reload({ archive: { owner: 'shop' }, news_of_2027: { owner: 'shop' } });
   expect(await owners()).toContain('news_of_2027:shop');
   expect(await owners()).not.toContain('archive:shop');
-  expect(await problems()).toMatch(/archive no longer exists.*reknit restore --component db.*createdb --owner shop archive/);
+  expect(await problems()).toMatch(
+    /archive no longer exists.*--component db --to TIME --into DIR.*createdb --owner shop archive/,
+  );
   await db.sql('create database archive owner shop');
   expect(await problems()).toBe('');
 });

@@ -123,8 +123,11 @@ export class DeclaredDatabases {
   }
 }
 
-/** `createdb` connects to `postgres` by itself, while `psql` would try the missing database. */
+/**
+ * The newest backup lacks the database too, and a restore in place would take the other databases back.
+ * `createdb` connects to `postgres` by itself, while `psql` would try the missing database.
+ */
 function describeMissing(component: string, { name, owner }: DeclaredDatabase, { roles }: Existing): string {
   const role = roles.includes(owner) ? '' : `  reknit exec ${component} createuser --pwprompt ${owner}  and`;
-  return `the declared database ${name} no longer exists: restore it from a dump or with  reknit restore --component ${component} , or create an empty one with${role}  reknit exec ${component} createdb --owner ${owner} ${name}`;
+  return `the declared database ${name} no longer exists: restore it from a dump, or from a side copy of a time before its loss with  reknit restore --component ${component} --to TIME --into DIR , or create an empty one with${role}  reknit exec ${component} createdb --owner ${owner} ${name}`;
 }
