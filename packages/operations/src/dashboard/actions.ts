@@ -18,7 +18,7 @@ import { pauseAfter } from '../cluster/fleet/fleet-commands.js';
 import { approvePlan, followOrder, giveOrder, type OrderResult } from '../cluster/orders/orders.js';
 import { OperationError } from '../common/operation-error.js';
 import { causeFault, FAULTS } from './demo-faults.js';
-import { Refused } from './refusal.js';
+import { advising, Refused } from './refusal.js';
 
 export interface Actor {
   readonly sources: DashboardSources;
@@ -81,7 +81,7 @@ export const ACTIONS = {
     async run({ target }, actor) {
       if (isComponentAt(actor.cluster.dataDir, target)) return await rollOut({ kind: 'restart', name: target }, actor);
       // This refuses a restart that would lose something of a database.
-      await databaseWarnings(actor.cluster.dataDir, [target], { kind: 'restart' });
+      await databaseWarnings(actor.cluster.dataDir, [target], { kind: 'restart' }).catch(advising(`reknit restart ${target}`));
       return outcomeOfOrder('restart', await giveOrder('restart', target, orderOptions('restart', actor)));
     },
   }),
@@ -155,6 +155,13 @@ function wordsFor(change: Change, { gossip }: DashboardSources['config']): Recor
   return { begun: `${change.name} is being restarted`, done: `${change.name} is restarted and verified${scope}` };
 }
 
+function commandOf(change: PageChange): string {
+  const target = change.kind === 'restart' ? change.name : change.kind === 'rollback' ? change.revision : undefined;
+  return ['reknit', change.kind, ...(target === undefined ? [] : [target]), ...(change.fleet === true ? ['--fleet'] : [])].join(
+    ' ',
+  );
+}
+
 /** Returns undefined if the hosts have to restart the component one after the other. */
 export const restartOnAllHosts = (name: string, actor: Actor): Promise<Progress | undefined> =>
   rollOut({ kind: 'restart', name, fleet: true }, actor).catch((error: unknown) =>
@@ -170,7 +177,8 @@ async function rollOut(change: PageChange, { sources, by, isFollowed, report }: 
     const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
     report({ message: step && wait ? `${begun}; ${step.subject}: ${wait}` : begun, begun: { rollout, change } });
   };
-  const result = await make(change, { data: config.dataDir, fleet: change.fleet === true, by, onProgress });
+  const options = { data: config.dataDir, fleet: change.fleet === true, by, onProgress };
+  const result = await make(change, options).catch(advising(commandOf(change)));
   const failure = failureOfChange(change, result);
   if (failure !== undefined) throw new Refused('refused', failure);
   if (result.rollout === undefined) return { message: 'nothing had to change' };

@@ -66,6 +66,16 @@ export function refusalOf(error: unknown): Refusal {
   return { code: ({ invalid: 'invalid', unreachable: 'unavailable', failed: 'refused' } as const)[error.code], message };
 }
 
+const ADD_CONFIRM = 'add  --confirm ';
+
+/** The page has no flags, so a refusal that asks for `--confirm` names the command that takes it. @throws always */
+export const advising =
+  (command: string) =>
+  (error: unknown): never => {
+    const { code, message } = refusalOf(error);
+    throw message.includes(ADD_CONFIRM) ? new Refused(code, message.replace(ADD_CONFIRM, `run  ${command} --confirm `)) : error;
+  };
+
 /** The message names the field but not its value, which may be a password. @throws Refused */
 export function checked<Schema extends v.GenericSchema>(schema: Schema, input: unknown): v.InferOutput<Schema> {
   const result = v.safeParse(schema, input, { abortEarly: true });
