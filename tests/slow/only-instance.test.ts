@@ -36,6 +36,20 @@ test('an only instance outlives its agent, is fenced once it has a replica, and 
     { hosts: ['a'], store: 'members', workload: 'postgres' },
   ));
 
+test('a rollback removes a database only once that is confirmed', () => {
+  const idle = { idle: { driver: 'process', command: ['sleep', '1'] } };
+  return inFleet(
+    idle,
+    async (fleet) => {
+      const back = (...confirm: string[]) => fleet.run((options) => rollBack(undefined, { ...options, confirm }));
+      await fleet.apply({ ...idle, ...database(1) });
+      await expect(back()).rejects.toThrow(/revision 1 lacks db, .*--confirm db/);
+      expect((await back('db')).changes).toMatchObject([{ component: 'db', kind: 'removed' }]);
+    },
+    { hosts: ['a'], store: 'members', workload: 'postgres' },
+  );
+});
+
 test('a database that is removed and comes back by a rollback has not crashed', () => {
   const idle = { idle: { driver: 'process', command: ['sleep', '1'] } };
   return inFleet(

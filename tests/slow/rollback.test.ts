@@ -12,6 +12,15 @@ const declared = (fleet: VirtualFleet): string =>
     .join(', ');
 const back = (fleet: VirtualFleet, revision?: number) => fleet.run((options) => rollBack(revision, options));
 
+test('a rollback to the empty fleet from before the first deploy needs a confirmation', () =>
+  inFleet({}, async (fleet) => {
+    await fleet.apply(both('v1', 'v1'));
+    await expect(back(fleet)).rejects.toThrow(/revision 1 lacks web, orders, .*--confirm web,orders/);
+    expect(declared(fleet)).toBe('2 web v1, 1 orders v1');
+    await fleet.run((options) => rollBack(undefined, { ...options, confirm: ['web', 'orders'] }));
+    expect(fleet.configOf('a').components ?? []).toEqual([]);
+  }));
+
 describe.each([
   ['one machine', { hosts: ['a'], store: 'members' }],
   ['a fleet', { hosts: HOSTS }],

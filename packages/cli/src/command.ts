@@ -141,9 +141,8 @@ export class ReknitCommand extends Command {
   }
 
   /** Adds `--confirm`, for a command that may change the primary of a database. */
-  confirmsLoss(): this {
-    const help = 'let these databases lose what does not replicate, such as unlogged tables; separate them with commas';
-    return this.option('--confirm <names>', help, (text) => text.split(','));
+  confirmsLoss(help = 'let these databases lose what does not replicate, such as unlogged tables'): this {
+    return this.option('--confirm <names>', `${help}; separate them with commas`, (text) => text.split(','));
   }
 
   /** Lets the command run from the operator's machine, over ssh. */

@@ -9,6 +9,7 @@ import { whole } from '../flag-values.js';
 /** reknit.yaml has the same limit. */
 const INSTANCES_MAX = 100;
 const NEAREST_DATA = 'the data directory (default: REKNIT_DATA, else ./.reknit, else that of the last "reknit up")';
+const CONFIRMS_REMOVAL = 'remove these databases (or these components if none stays), or let them lose what does not replicate';
 
 export function addDesiredState(program: ReknitCommand): void {
   addApply(program);
@@ -27,11 +28,7 @@ function addApply(program: ReknitCommand): void {
     )
     .option('-f, --file <file>', 'the file to apply (default: reknit.yaml)')
     .addOption(new Option('--cancel', 'cancel the rollout in progress, and roll it back').conflicts('dryRun'))
-    .option(
-      '--confirm <names>',
-      'remove these databases (or these components if none stays), or let them lose what does not replicate; separate them with commas',
-      (text) => text.split(','),
-    )
+    .confirmsLoss(CONFIRMS_REMOVAL)
     .option('-y, --yes', 'return to a withdrawn release without asking; a script needs it after a rollback')
     .option('--verbose', 'print all the last log lines of an instance that fails')
     .rollsOut('the data directory (default: REKNIT_DATA, else "data" of the file, else ".reknit")', [
@@ -88,7 +85,7 @@ function addHistory(program: ReknitCommand): void {
     .argument('[revision]', 'from "reknit history" (default: the last applied one that differs)', whole('the revision', 1, 1e9))
     .option('-y, --yes', 'do not ask before returning to a withdrawn release')
     .option('--verbose', 'print all the last log lines of an instance that fails')
-    .confirmsLoss()
+    .confirmsLoss(CONFIRMS_REMOVAL)
     .rollsOut(NEAREST_DATA, ['rollback', 'rollback 7 --dry-run', 'rollback --fleet'])
     .runs(async (revision, options) => (await import('./apply.js')).rollback(revision, options));
 }

@@ -23,7 +23,7 @@ export interface ChangeOptions extends RolloutCallbacks {
   readonly by: string;
   readonly data?: string;
   readonly dryRun?: boolean;
-  /** The names of the databases that a file may remove, or of all components. Such a database may also give up what does not replicate. */
+  /** The names of the databases that a file or a rollback may remove, or of all components. Such a database may also give up what does not replicate. */
   readonly confirm?: readonly string[];
   /** A file may return to a release that somebody has rolled back. */
   readonly yes?: boolean;
@@ -54,22 +54,24 @@ export type ChangeResult = ChangePlan & Pick<Answer, 'hosts' | 'behind'> & { rea
 
 interface Wanted extends Omit<Extract<FleetRequest, { readonly kind: 'apply' }>, 'kind' | 'by' | 'dryRun'> {
   readonly warnings?: readonly string[];
-  /** The components of a file, for all hosts. A rollback has none, and needs no confirmation. */
+  /** The components of a file or of an earlier revision, for all hosts. */
   readonly declared?: Removal['declared'];
+  /** The revision that a rollback returns to. */
+  readonly earlier?: number;
   /** Makes the changes that no rollout undoes. It runs once every host has accepted its share. */
   readonly prepare?: () => Promise<Pick<ChangePlan, 'keyspaces' | 'store' | 'addedStore'>>;
 }
 
 export async function change(hosts: Hosts, wanted: Wanted, options: ChangeOptions): Promise<ChangeResult> {
   const { dataDir, ask } = hosts;
-  const { warnings = [], declared, prepare, ...request } = wanted;
+  const { warnings = [], declared, earlier, prepare, ...request } = wanted;
   const { by, confirm, dryRun = false } = options;
   const preview = await ask({ ...request, kind: 'apply', by, confirm, dryRun: true });
   if (wanted.readsLinks && componentsIn(preview.shares).some(({ name }) => warningOfLinks(name, preview.shares).length > 0))
     refuseSplitRelease({ present: (await ask({ kind: 'read' })).shares, wanted: preview.shares });
-  const ofRemovals = declared === undefined ? [] : await checkRemovals(hosts, { preview, declared }, options);
+  const ofRemovals = declared === undefined ? [] : await checkRemovals(hosts, { preview, declared, earlier }, options);
   const releases = plannedReleases(hosts, preview);
-  if (declared !== undefined && !dryRun && options.yes !== true) refuseRolledBack(releases);
+  if (declared !== undefined && earlier === undefined && !dryRun && options.yes !== true) refuseRolledBack(releases);
   const ofJobs = wanted.readsLinks ? warningsOfEarlierJobs(dataDir, preview) : [];
   const risks = [...warningsOf(preview, confirm), ...warnings, ...ofRemovals, ...ofJobs, ...warningsOfWithdrawn(releases)];
   const prepared = { ...(await prepare?.()), ...(releases.length > 0 && { releases }) };
@@ -93,7 +95,7 @@ export async function follow({ dataDir, ask }: Hosts, begun: Answer, options: Ch
 /** @returns the warning of a dry run @throws OperationError if a removal lacks its confirmation */
 async function checkRemovals(
   { ask, isFleet, own }: Hosts,
-  { preview, declared }: { readonly preview: Answer } & Pick<Removal, 'declared'>,
+  { preview, declared, earlier }: { readonly preview: Answer; readonly earlier: number | undefined } & Pick<Removal, 'declared'>,
   { confirm = [], dryRun }: ChangeOptions,
 ): Promise<readonly string[]> {
   // The plan does not show what a host that is away will remove when it returns.
@@ -101,7 +103,7 @@ async function checkRemovals(
   const present = componentsIn((await ask({ kind: 'read' })).shares);
   const names = graveRemovals({ present, declared, of: isFleet || own === '' ? 'deployment' : 'host' });
   if (names.every((name) => confirm.includes(name))) return [];
-  if (dryRun !== true) throw unconfirmedRemoval(names);
+  if (dryRun !== true) throw unconfirmedRemoval(names, earlier);
   return [warningOfRemoval(names)];
 }
 

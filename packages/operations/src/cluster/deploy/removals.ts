@@ -1,4 +1,4 @@
-// A file that lacks a database, or all that runs, is more often the wrong file than a decision. So each such name has to be confirmed.
+// A file or a revision that lacks a database, or all that runs, is more often the wrong one than a decision. So each such name has to be confirmed.
 import { isFront, type ProcessComponent } from '@reknit/drivers';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 
@@ -20,12 +20,20 @@ export function graveRemovals({ present, declared, of }: Removal): readonly stri
   return own.filter((each) => !isDeclared(each) && (!staysAny || each.replication !== undefined)).map(({ name }) => name);
 }
 
-/** @param names all that need a confirmation, also those that have one */
-export const unconfirmedRemoval = (names: readonly string[]): OperationError =>
-  invalidError(
-    `nothing was changed, because the file lacks ${names.join(', ')}, which would be stopped and removed`,
-    `apply the right file, or add  --confirm ${names.join(',')}`,
+/**
+ * @param names all that need a confirmation, also those that have one
+ * @param revision the one that a rollback returns to
+ */
+export function unconfirmedRemoval(names: readonly string[], revision: number | undefined): OperationError {
+  const [source, other] =
+    revision === undefined
+      ? ['the file', 'apply the right file']
+      : [`revision ${revision}`, 'name another one from  reknit history '];
+  return invalidError(
+    `nothing was changed, because ${source} lacks ${names.join(', ')}, which would be stopped and removed`,
+    `${other}, or add  --confirm ${names.join(',')}`,
   );
+}
 
 export const warningOfRemoval = (names: readonly string[]): string =>
   `warning: removing ${names.join(', ')} needs  --confirm ${names.join(',')}`;

@@ -108,10 +108,11 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
     ...keptIn(target).map((name) => `warning: ${name} stays, because a rollback ends no backup; remove it with  reknit apply`),
   ];
   const shares = withUnknownHosts(restored(target), present);
-  await requireStayingFiles(hosts, componentsIn(shares));
+  const declared = componentsIn(shares);
+  await requireStayingFiles(hosts, declared);
   const request = { shares, scope: 'everything', readsLinks: false, basedOn: present.revision, warnings } as const;
   const { text: by, code } = say('revision.rollback', { by: options.by, revision: target.revision });
-  return await change(hosts, { ...request, code }, { ...options, by });
+  return await change(hosts, { ...request, code, declared, earlier: target.revision }, { ...options, by });
 }
 
 function differingNames(one: readonly Share[], other: readonly Share[]): readonly string[] {
