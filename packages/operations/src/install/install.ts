@@ -23,6 +23,7 @@ import { type Member, planHost, problemsOf, problemsOfFleet, whyGrowing } from '
 import { openRelease, type Release } from './release.js';
 import { RemoteHost } from './remote-host.js';
 import { type AskPassword, type Login, Ssh } from './ssh.js';
+import { stayingAfterUpgrade } from './staying-instances.js';
 import { deployedUnsafe, refusedAtFirstStart } from './unsafe-settings.js';
 
 export interface InstallOptions extends Login, ExecuteOptions {
@@ -160,7 +161,8 @@ async function carryOut(
     outcome = 'stopped';
     const advice = await new Executor(folder, hosts, options).run();
     const unsafe = options.start === false ? [] : await deployedUnsafe(hosts.map(({ host }) => host));
-    return { outcome: 'installed', problems, next: [...advice, ...unsafe, ...adviceOn(folder, hosts, options)] };
+    const staying = options.start === false ? [] : await stayingAfterUpgrade(hosts, folder.configDir);
+    return { outcome: 'installed', problems, next: [...advice, ...unsafe, ...staying, ...adviceOn(folder, hosts, options)] };
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     const name = hosts.find(({ host }) => error instanceof HostError && error.host === host.name)?.host.name;

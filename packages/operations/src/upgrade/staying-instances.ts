@@ -1,14 +1,11 @@
 // Names the instances of a fleet that stay on their hosts after an upgrade, although their declarations would let them move.
 // An agent that has not been upgraded records no files, so the processes of this host are inspected from here.
 import { inspectProgram, isJudgedByFiles, subjectsOf } from '@reknit/drivers';
-import { type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/recovery';
+import { keepsHost } from '@reknit/recovery';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { queryAgent } from '../cluster/agent/query-agent.js';
 import { findCluster } from '../cluster/deployment/find-cluster.js';
-import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
-
-const describeStay = (subject: string, host: string, files: KeptFiles): string =>
-  `${subject} stays on ${host}, even if that host is lost, because ${sayKeptFiles(subject, files).text}`;
+import { describeStay, stayingInstancesIn } from '../cluster/fleet/staying-files.js';
 
 /** Returns one sentence for each instance, and none outside a fleet or without an agent. */
 export async function describeStayingInstances(endpoints: string | undefined): Promise<readonly string[]> {

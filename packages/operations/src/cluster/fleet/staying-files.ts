@@ -12,6 +12,9 @@ export interface StayingInstance {
   readonly files: KeptFiles;
 }
 
+export const describeStay = (subject: string, host: string, files: KeptFiles): string =>
+  `${subject} stays on ${host}, even if that host is lost, because ${sayKeptFiles(subject, files).text}`;
+
 /** Of a host that is down, its last report counts, unless another host has the instance by now. */
 export function stayingInstancesIn(hosts: readonly HostEvidence[]): readonly StayingInstance[] {
   const newestFirst = hosts.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0));
