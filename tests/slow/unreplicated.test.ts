@@ -2,6 +2,7 @@
 // A planned change keeps what only the primary has, or is refused until it is confirmed. Production agents run in virtual time.
 import { applyFile, restartComponent, rollBack, scaleComponent } from '@reknit/operations/apply';
 import { databaseWarnings, switchOver, whyAgentStopLoses } from '@reknit/operations/cluster';
+import { changeHosts } from '@reknit/operations/hosts';
 import { drainHost } from '@reknit/operations/moves';
 import { giveOrder } from '@reknit/operations/orders';
 import { startInstances, stopInstances } from '@reknit/operations/stop-start';
@@ -150,4 +151,19 @@ test('a change of a Redis that would lose what was set at run time is refused, b
       expect((await fleet.run((options) => applyFile(file, { ...options, confirm: ['db'] }))).rollout?.phase).toBe('applied');
     },
     { workload: 'redis' },
+  ));
+
+test('a change of hosts names an undeployed edit of such a primary, and asks for no flag that it lacks', () =>
+  inFleet(
+    undefined,
+    async (fleet) => {
+      useUnloggedTable(fleet);
+      await fleet.world.wait(INSPECTED_MS);
+      const file = fleet.write('next.yaml', { ...fleet.usual, ...db(fleet, { data: '/elsewhere/${subject}' }) });
+      const ignore = (): void => undefined;
+      const options = { by: OPERATOR.by, file, dryRun: true, onPlanned: ignore, onAwaited: ignore, onStep: ignore };
+      const added = fleet.world.runOn('a', () => changeHosts({ added: 'd=10.0.0.4' }, options));
+      await expect(added).rejects.toThrow('differs from what the fleet runs (db would be restarted');
+    },
+    POSTGRES,
   ));

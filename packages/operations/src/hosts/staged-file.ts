@@ -82,7 +82,9 @@ export class StagedFile {
     const isForeign = ({ kind, component, causes }: Change): boolean =>
       !running.some((each) => each.name === component && isFront(each)) &&
       !(kind === 'refreshed' && causes.every((cause) => OF_HOSTS.test(cause)));
-    const foreign = (await this.#apply(stage, { dryRun: true })).changes.find(isForeign);
+    // An undeployed edit of a database is refused below. Its preview must not ask for a `--confirm`, which this command lacks.
+    const confirm = running.map(({ name }) => name);
+    const foreign = (await this.#apply(stage, { dryRun: true, confirm })).changes.find(isForeign);
     if (foreign !== undefined) {
       const { component = 'a setting', kind, causes } = foreign;
       const hint = causes.includes('cwd') ? ', and relative paths need the file in the same folder on all hosts' : '';
@@ -103,13 +105,13 @@ export class StagedFile {
     );
   }
 
-  async #apply(stage: Stage, { dryRun }: { readonly dryRun: boolean }): Promise<ChangeResult> {
+  async #apply(stage: Stage, how: Pick<ChangeOptions, 'dryRun' | 'confirm'>): Promise<ChangeResult> {
     const deployment = deploymentIn(this.#dataDir);
     const site = { dataDir: this.#dataDir, host: deployment.config.gossip!.host!, asks: 'always' } as const;
     const ignore = (): void => undefined;
     const options: ChangeOptions = {
       by: `${this.#by} (change of hosts)`,
-      dryRun,
+      ...how,
       fleet: true,
       onPlanned: ignore,
       onProgress: ignore,
