@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { OperationError, reasonOf } from '../common/operation-error.js';
 
-export const NODE_VERSION = '26.15.1';
+const NODE_VERSION = '26.15.1';
 export const NODE_INTEGRITY: Readonly<Record<string, string>> = {
   arm64: 'sha512-NK7EaNKQmgpHGI3bk48eZsXdgLUlg5Bj3kFw0xZqdDcNnZqlIZzcmUeR9NmMTIanFSIpVzrcTi9zOzfdFoyxFQ==',
   x64: 'sha512-82fwYN3CqtVzekJVN9X42nvUc15qwR7kfgT0+njmxH/edUbwyqicOE+8pZ0CMxFqb1lZRi6kUjpoN7JQ5fkmLQ==',
@@ -58,7 +58,7 @@ export async function addRuntime(standalone: Standalone): Promise<void> {
 }
 
 /** Puts the Node.js that Reknit ships at `bin/node` of the target. @throws OperationError */
-export async function fetchNode({ arch, target }: Record<'arch' | 'target', string>): Promise<void> {
+async function fetchNode({ arch, target }: Record<'arch' | 'target', string>): Promise<void> {
   const files = ['package/bin/node', 'package/LICENSE'];
   await fetchPackage(`node-linux-${arch}@${NODE_VERSION}`, { integrity: NODE_INTEGRITY[arch], target, files });
 }
