@@ -73,6 +73,8 @@ function isIn(mode: string, path: string): boolean {
   return mode === 'test' || tierOf(path) === mode;
 }
 
+const workersIn = (mode: string): number | string => WORKERS[mode] ?? '100%';
+
 function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   const files = findTestFiles().filter((path) => isIn(mode, path));
   const groups = files.map(groupOf);
@@ -91,8 +93,7 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
         ...(mode !== 'test' && { TESTS_BUILT: 'true' }),
       },
       setupFiles: ['tests/support/each-file.ts', 'tests/support/property-seed.ts'],
-      // This defers to the root, which alone gets --maxWorkers.
-      maxWorkers: 0,
+      maxWorkers: workersIn(mode),
       ...options,
     },
   }));
@@ -116,7 +117,7 @@ export default defineConfig(({ mode }) => {
       fsModuleCache: mode === 'test',
       fsModuleCachePath: 'tmp/vitest-cache',
       sequence: { sequencer: LongestFirst },
-      maxWorkers: WORKERS[mode] ?? '100%',
+      maxWorkers: workersIn(mode),
       // These end what hangs, and say nothing about speed: a machine may be ten times as slow as another, and have other work.
       testTimeout: 600_000,
       hookTimeout: 300_000,
