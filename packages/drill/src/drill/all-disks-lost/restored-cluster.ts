@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { openStorage, readCatalogue } from '@reknit/backup';
 import type { Millis } from '@reknit/base';
 import type { BackupReport, BackupSettings } from '@reknit/host/agent';
 import { type ClusterCallbacks, MAIN, nodeDirectory, type Protocol, SupervisedCluster } from '@reknit/operations/cluster';
@@ -145,7 +146,10 @@ export class RestoredCluster {
     const { dataDir, layout } = this.#cluster;
     const backup = this.#backup;
     this.#watcher.onActivity('reknit restore');
-    const words = [MAIN, 'restore', '--from', backup.to, '--key-file', backup.keyFile, '--data', dataDir, '--json'];
+    // Each earlier round has left a branch, and a restore does not choose among them by itself.
+    const [newest] = (await readCatalogue(await openStorage({ to: backup.to }))).branches;
+    const source = ['--from', backup.to, '--key-file', backup.keyFile, ...(newest ? ['--branch', newest.name] : [])];
+    const words = [MAIN, 'restore', ...source, '--data', dataDir, '--json'];
     const { stdout } = await promisify(execFile)(process.execPath, words).catch((error: Error & { stderr?: string }) => {
       this.#watcher.signal.throwIfAborted();
       throw new OperationError(`the restore has failed: ${error.stderr?.trim() || error.message}`, this.#seeLogs());
