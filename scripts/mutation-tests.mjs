@@ -90,7 +90,7 @@ async function bundle(input, file, plugins = []) {
     platform: 'node',
     plugins,
     // Native modules cannot be bundled.
-    external: [/^@node-rs\//, 'lmdb'],
+    external: ['lmdb'],
     // The sources are written in a language that is newer than the oldest Node.
     transform: { target: 'node26' },
     resolve: { conditionNames: ['source', 'node', 'import'] },

@@ -59,7 +59,7 @@ async function bundle(directory) {
     input: { core: join(ROOT, 'tests/truth/index.ts'), world: join(ROOT, 'tests/truth', world, 'index.ts') },
     platform: 'node',
     // Native modules cannot be bundled.
-    external: [/^@node-rs\//, 'lmdb'],
+    external: ['lmdb'],
     transform: { target: 'node26' },
     resolve: { conditionNames: ['source', 'node', 'import'] },
     output: { dir: directory, format: 'esm', entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' },

@@ -13,7 +13,7 @@ function outlineOf(page: string) {
     blocks: text.match(/^```.*/gm),
     code: text.match(/^```(?!mermaid)\w+\n.*?^```$/gms)?.map((block) => block.replace(/ +# .*/g, '')),
     links: text.match(/(?<=\]\()[^)#]+/g),
-    figures: text.match(/\d[\d,.]*\d/g)!.sort(),
+    figures: text.match(/\d[\d,.]*\d/g)?.sort(),
   };
 }
 

@@ -31,7 +31,7 @@ describe.concurrent('after up -d', () => {
     expect(await site.served()).toEqual(served);
 
     site.declare({ dump: { driver: 'process', command: [process.execPath, '-e', dump], verify: [{ soak: '100ms' }] } });
-    await site.command('apply', '-f', 'reknit.yaml');
+    await site.command('apply', '-f', 'reknit.yaml', '--confirm', 'web');
     const environment = (): string => readFileSync(site.path('environment'), 'utf8');
     await expect.poll(environment).toContain('"odd.name":"kept"');
     expect(environment()).not.toMatch(/REKNIT_KEEPER|REKNIT_WATCHDOG/);

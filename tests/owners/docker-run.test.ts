@@ -83,7 +83,8 @@ describe.each(['root', 'operator'] as const)('as %s', (user) => {
     prefix = `${user === 'root' ? '' : AS_OPERATOR} env REKNIT_WATCHDOG=off`;
     const hosts = { a: '127.0.0.1:7400', b: '127.0.0.2:7400' };
     const fleet = { hosts, secret: 'secret', store: { endpoints: ['127.0.0.1:2379'] } };
-    const worker = { command: 'docker run --restart always app sleep 1001', stop: { grace: '1s' } };
+    // The operator's agent cannot see the container's files, and would keep it on its host.
+    const worker = { command: 'docker run --restart always app sleep 1001', files: 'disposable', stop: { grace: '1s' } };
     await machine.write('/srv/site/reknit.yaml', JSON.stringify({ fleet, components: { worker } }));
     await machine.run(`cd /srv/site; rm -rf .reknit a b; (umask 077; head -c 32 /dev/urandom >secret); chown -R ${user} .`);
     onTestFinished(async () => {

@@ -144,6 +144,7 @@ test('an inspection is the same for all roles, and shows what was changed at run
   expect(usual).toEqual({
     problems: [],
     unreplicated: [],
+    declared: expect.objectContaining({ maxmemory: '100mb', user: expect.stringMatching(/^[0-9a-f]+$/) }),
     settings: { maxmemory: '104857600', 'repl-backlog-size': '2097152', user: expect.any(String) },
   });
   expect(await inspect(b)).toEqual(usual);

@@ -54,7 +54,7 @@ const esbuild = (options: object): string => `const { buildSync } = await import
   for (const { text } of buildSync({ ...common, ...${JSON.stringify(options)} }).warnings) console.log(text);`;
 const webpack = (module: boolean): string => `const { default: webpack } = await import('webpack');
   const output = { path: process.cwd() + '/out', filename: name, module: ${module} };
-  webpack({ mode: 'production', target: 'node20', entry: './' + input, output, experiments: { outputModule: ${module} } },
+  webpack({ mode: 'production', target: 'node26', entry: './' + input, output, experiments: { outputModule: ${module} } },
     (error, stats) => process.stdout.write(String(error ?? [...stats.compilation.errors, ...stats.compilation.warnings])));`;
 const vite = (ssr: object): string => `const { build } = await import('vite');
   console.warn = console.log;

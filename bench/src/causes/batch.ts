@@ -104,7 +104,8 @@ class FaultSite {
     await this.shell(
       "mkdir -m 777 var; umask 77; printf '%s_PASSWORD=%s-secret\\n' POSTGRES admin REPLICATION replica REDIS admin > db.env",
     );
-    const own = driver === 'postgres' && { user: 'postgres', settings: { max_connections: 15, shared_buffers: '8MB' } };
+    const own =
+      driver === 'postgres' ? { user: 'postgres', settings: { max_connections: 15, shared_buffers: '8MB' } } : { user: 'root' };
     return {
       driver,
       ports: this.port + 50,

@@ -115,6 +115,7 @@ export const OF_DATABASE: Values = {
   settings: [{ maxmemory: '30mb', appendonly: 'no', save: '' }, { work_mem: '8MB' }],
   databases: [['shop'], { shop: { owner: 'postgres' } }],
   hba: [['host all all 127.0.0.1/32 scram-sha-256']],
+  runJobs: [false, 'copy-0123abcd'],
   'replication.mode': ['sync', 'strict', 'async'],
   'replication.maxLag': ['2MB'],
   'replication.restartFor': ['1s'],

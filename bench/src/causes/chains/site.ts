@@ -83,7 +83,10 @@ export class Site {
         "mkdir -m 777 var; umask 77; printf '%s_PASSWORD=%s-secret\\n' POSTGRES admin REPLICATION replica REDIS admin > db.env",
         cwd,
       );
-      const own = program === 'postgres' && { user: 'postgres', settings: { max_connections: 40, shared_buffers: '8MB' } };
+      const own =
+        program === 'postgres'
+          ? { user: 'postgres', settings: { max_connections: 40, shared_buffers: '8MB' } }
+          : { user: 'root' };
       return { driver: program, ...common, data: join(cwd, 'var/db'), envFile: join(cwd, 'db.env'), ...own, ...fields };
     }
     for (const [file, text] of Object.entries(program.files ?? {})) writeFileSync(join(cwd, file), text);
