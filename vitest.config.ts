@@ -1,9 +1,9 @@
-// A test's place decides its tier, and each tier is a mode. CONTRIBUTING.md has the table, and scripts/run-tests.mjs runs a tier.
+// Without a mode, tests run the sources. The modes `built`, `quick`, `search` and `systemd` run the compiled packages.
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { findTestFiles } from './scripts/testing/test-files.mjs';
-import { tierOf, WORKERS } from './scripts/testing/tiers.mjs';
+import { tierOf } from './scripts/testing/tiers.mjs';
 import { SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
 import { setCertificatesAside } from './tests/support/environment.js';
@@ -66,14 +66,16 @@ const resolving = (...conditions: string[]): ViteUserConfig => ({ resolve: { con
 const FROM_SOURCES: ViteUserConfig = { plugins: [threadsFromSources], ...resolving('source', 'node', 'default') };
 const FROM_BUILD: ViteUserConfig = { plugins: [compiledPackages], ...resolving('node', 'default') };
 
-/** Without a mode, vitest runs whichever files it is given. `long` has those that draw their cases, or have more of them. */
 function isIn(mode: string, path: string): boolean {
-  if (mode === 'long') return /\/slow\//.test(path) || contains(path, /from '(fast-check|\S*\/search-size\.js)'/);
-  if (mode === 'affected') return ['quick', 'gate'].includes(tierOf(path));
-  return mode === 'test' || tierOf(path) === mode;
+  if (mode === 'quick' || mode === 'systemd') return tierOf(path) === mode;
+  return mode === 'test' || tierOf(path) !== 'systemd';
 }
 
-const workersIn = (mode: string): number | string => WORKERS[mode] ?? '100%';
+/**
+ * A test with real processes mostly waits, so more files run at once than a small machine has processors. Each file of `systemd`
+ * builds the package in dist/, so they take turns.
+ */
+const workersIn = (mode: string): number | string => ({ test: '100%', quick: '100%', search: '100%', systemd: 1 })[mode] ?? 3;
 
 function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   const files = findTestFiles().filter((path) => isIn(mode, path));
@@ -108,7 +110,7 @@ function searchFar(): void {
 }
 
 export default defineConfig(({ mode }) => {
-  if (mode === 'long') searchFar();
+  if (mode === 'search') searchFar();
   return {
     test: {
       projects: projectsOf(mode),

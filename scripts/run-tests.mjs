@@ -1,42 +1,44 @@
-// Runs one tier of vitest.config.ts. With CI set it also writes the results to tmp/test-results, and runs each test file that
-// failed once more, alone: a file that passes then is reported as flaky and does not fail the suite.
-// Usage: node scripts/run-tests.mjs TIER[:GROUP...] [ARGUMENTS OF VITEST]
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { printDearest, RESULTS } from './testing/results.mjs';
+// Runs one mode of vitest.config.ts.
+// Usage: node scripts/run-tests.mjs MODE[:GROUP...] [ARGUMENTS OF VITEST]
+//   TESTS_RESULTS  a file to which the results are added. Each failed test file then runs once more, alone, and is flaky if it passes.
+//   TESTS_STOP_AT  the Unix time at which the remaining files are left out. That fails the run only if one of them is in the core.
+import { resolve } from 'node:path';
+import { refuse } from './testing/command-line.mjs';
+import { CORE } from './testing/core.mjs';
+import { appendResults, NOT_RUN, printDearest } from './testing/results.mjs';
 import { runSuite } from './testing/suite.mjs';
 
 /** More failures at once have a common cause: they would fail again, each after its own time limit. */
 const REPEATED_FILES_MAX = 10;
 
-async function run(suite, words) {
-  const results = await runSuite(suite, { words });
-  printDearest(results.files);
-  return results;
+const [suite = refuse('Name a mode of vitest.config.ts, such as quick.'), ...words] = process.argv.slice(2);
+const { TESTS_RESULTS: resultsFile, TESTS_STOP_AT: stopAt } = process.env;
+const stopAtMs = stopAt === undefined ? undefined : Number(stopAt) * 1000;
+// A test that runs this script itself must not inherit them.
+delete process.env.TESTS_RESULTS;
+delete process.env.TESTS_STOP_AT;
+
+function record(...files) {
+  if (resultsFile !== undefined) appendResults(resultsFile, files);
 }
 
-/** @returns the file's results in its second run */
-async function repeat(suite, words, { path, firstFailure }) {
-  console.log(`== once more, alone: ${path}`);
-  const { passed, files } = await runSuite(suite, { words, only: [join(process.cwd(), path)] });
-  const again = files.find((file) => file.path === path);
-  if (again === undefined) throw new Error(`vitest did not find ${path} again`);
-  return { ...again, firstFailure, outcome: passed ? 'flaky' : 'failed' };
+async function repeat(file) {
+  console.log(`== once more, alone: ${file.path}`);
+  const { files, hasFailed } = await runSuite(suite, { words, only: [resolve(file.path)], stopAtMs });
+  const again = files.find(({ path }) => path === file.path);
+  return again?.outcome === 'passed' && !hasFailed ? { ...again, firstFailure: file.firstFailure, outcome: 'flaky' } : file;
 }
 
-async function runAndRepeat(suite, words) {
-  const first = await run(suite, words);
-  const files = first.files.filter(({ outcome }) => outcome === 'passed');
-  const failed = first.files.filter(({ outcome }) => outcome === 'failed');
-  for (const file of failed) files.push(failed.length > REPEATED_FILES_MAX ? file : await repeat(suite, words, file));
-  mkdirSync(RESULTS, { recursive: true });
-  writeFileSync(join(RESULTS, `${suite}.json`), JSON.stringify({ suite, files }, undefined, 2));
-  const explained = failed.length > 0 && first.looseErrors === 0;
-  return (first.passed || explained) && files.every(({ outcome }) => outcome !== 'failed');
-}
+const { files, hasFailed } = await runSuite(suite, { words, onFile: record, stopAtMs });
+record(...files);
+if (resultsFile === undefined && files.length > 1) printDearest(files);
 
-const [suite, ...words] = process.argv.slice(2);
-if (suite === undefined) throw new Error('which tier? vitest.config.ts lists them');
-const passed = process.env.CI === undefined ? (await run(suite, words)).passed : await runAndRepeat(suite, words);
+const failed = new Set(files.filter(({ outcome, path }) => outcome === 'failed' || (outcome === NOT_RUN && CORE.includes(path))));
+if (resultsFile !== undefined && failed.size <= REPEATED_FILES_MAX)
+  for (const file of failed.values().filter(({ outcome }) => outcome === 'failed')) {
+    const result = await repeat(file);
+    record(result);
+    if (result.outcome === 'flaky') failed.delete(file);
+  }
 // What a test left open must not keep the suite from ending.
-process.exit(passed ? 0 : 1);
+process.exit(hasFailed || failed.size > 0 ? 1 : 0);

@@ -1,83 +1,73 @@
-// Runs every test file of every tier at its full size, with new seeds. It goes on where an earlier run of the same state ended.
-import { resolve } from 'node:path';
+// Runs the test files of all tiers, or those that a mend calls for.
+import { existsSync, rmSync } from 'node:fs';
+import { changedSince, headCommit, readTree } from './testing/checkout.mjs';
 import { readCommandLine, refuse } from './testing/command-line.mjs';
-import { LEDGER, Ledger, SAVED } from './testing/ledger.mjs';
-import { failedTestsOf, printTrouble, sumOf } from './testing/results.mjs';
-import { runSuite } from './testing/suite.mjs';
+import { CORE } from './testing/core.mjs';
+import { nearestTests } from './testing/nearest.mjs';
+import { partOf } from './testing/parts.mjs';
+import { NOT_RUN, printSummary, readResults } from './testing/results.mjs';
+import { runFiles } from './testing/run-files.mjs';
+import { findTestFiles } from './testing/test-files.mjs';
 import { tierOf } from './testing/tiers.mjs';
 
-const USAGE = `npm run test:release -- [PART...] [--list] [--fresh] [--save]
+const RESULTS = 'tmp/release.jsonl';
+const PARTS = 4;
 
-Runs the test files that have not passed for this state of the product. Stop it at any time, and run it again to go on.
-A changed test runs again by itself, and a changed product runs everything again. The record is ${LEDGER}.
+const USAGE = `npm run test:release -- [--part N | --since COMMIT] [WORD...] [--list]
 
-  PART...  for now, run only the files whose paths contain one of these
-  --list   print the files that would run, and run nothing
-  --fresh  forget the record, and draw new seeds
-  --save   write the results so far to ${SAVED}, and run nothing; a checkout without a record goes on from there
+Runs every test file. The results stay in ${RESULTS}, and the count at the end covers all that are there.
+Only a run without arguments begins that file anew.
 
-Exit code: 0 every file of every tier has passed, 1 a file has failed, 2 wrong usage, 3 none has failed, but some have not run.`;
-
-const TIERS = ['quick', 'gate', 'release', 'systemd'];
+  --part N        run one of ${PARTS} parts
+  --since COMMIT  after a mend: run the files that have failed or not ended, the quick tier, the core, and the slow tests
+                  near the changes since that commit
+  WORD...         run only the files whose paths contain one of these
+  --list          print the files, and run nothing`;
 
 const { values, positionals } = readCommandLine(USAGE, {
+  part: { type: 'string' },
+  since: { type: 'string' },
   list: { type: 'boolean' },
-  fresh: { type: 'boolean' },
-  save: { type: 'boolean' },
 });
-const ledger = new Ledger({ isFresh: values.fresh === true });
-const unmatched = positionals.find((part) => !ledger.tests.some((test) => test.includes(part)));
+if (values.part !== undefined && values.since !== undefined) refuse('--part cannot be combined with --since.');
+
+const all = findTestFiles();
+const unmatched = positionals.find((word) => !all.some((path) => path.includes(word)));
 if (unmatched !== undefined) refuse(`No test file has "${unmatched}" in its path.`);
 
-const hasPassed = (test) => ['passed', 'flaky'].includes(ledger.resultOf(test)?.outcome);
-const isWanted = (test) => positionals.length === 0 || positionals.some((part) => test.includes(part));
-const due = ledger.tests.filter((test) => isWanted(test) && !hasPassed(test));
+/** A test skips itself without its program, so a file in which none has passed has shown nothing. */
+const judge = (result) =>
+  result.outcome === 'passed' && result.passedTests === 0
+    ? { ...result, outcome: 'failed', firstFailure: 'no test ran; CONTRIBUTING.md lists what it needs' }
+    : result;
 
-function record(file) {
-  // A test skips itself without its program. A file of such tests has shown nothing.
-  const isEmpty = file.outcome === 'passed' && file.passedTests === 0;
-  const result = isEmpty
-    ? { ...file, outcome: 'failed', firstFailure: 'no test ran; CONTRIBUTING.md lists what it needs' }
-    : file;
-  if (!ledger.record(result)) console.log(`not recorded, because it or the product was edited meanwhile: ${file.path}`);
+const results = () =>
+  readResults(RESULTS)
+    .filter(({ path }) => existsSync(path))
+    .map(judge);
+const openFiles = () => results().filter(({ outcome }) => outcome === 'failed' || outcome === NOT_RUN);
+
+function afterMend(commit) {
+  const near = nearestTests({ tests: all, changed: changedSince(commit), ...readTree() });
+  const due = new Set([...openFiles().map(({ path }) => path), ...CORE, ...near]);
+  return all.filter((path) => due.has(path) || tierOf(path) === 'quick');
 }
 
-async function runTier(tier, tests) {
-  console.log(`== ${tier}: ${tests.length} files`);
-  const recorded = new Map();
-  const onFile = (file) => {
-    if (recorded.get(file.path) !== file.outcome) record(file);
-    recorded.set(file.path, file.outcome);
-  };
-  const { files, looseErrors } = await runSuite(tier, { only: tests.map((test) => resolve(test)), onFile });
-  // Such an error may belong to any of the files, so none of them counts as passed.
-  const doubted = { outcome: 'failed', firstFailure: 'an error outside the tests occurred in its run' };
-  for (const file of files) onFile(looseErrors > 0 && file.outcome === 'passed' ? { ...file, ...doubted } : file);
+async function choose() {
+  if (values.part !== undefined) return await partOf(all, { index: values.part, count: PARTS });
+  return values.since === undefined ? all : afterMend(values.since);
 }
 
-/** @returns the exit code */
-function summarise() {
-  const results = ledger.tests.flatMap((test) => ledger.resultOf(test) ?? []);
-  const [failed, open] = [failedTestsOf(results), ledger.tests.length - results.length];
-  printTrouble(results);
-  console.log(
-    `${results.length} of ${ledger.tests.length} files have run on product ${ledger.product}, with TESTS_SEED=${ledger.seed}`,
-  );
-  console.log(`${sumOf(results, 'passedTests')} passed, ${failed} failed${open > 0 ? `, ${open} files not run` : ''}`);
-  if (failed === 0 && open === 0) ledger.finish();
-  return failed > 0 ? 1 : open > 0 ? 3 : 0;
-}
+const tests = (await choose()).filter((path) => positionals.length === 0 || positionals.some((word) => path.includes(word)));
 
-if (values.list) for (const test of due) console.log(test);
-else if (values.save) console.log(`Saved the results of ${ledger.save()} of ${ledger.tests.length} files in ${SAVED}.`);
+if (values.list) for (const path of tests) console.log(path);
 else {
-  ledger.begin();
-  Object.assign(process.env, { REKNIT_TESTS: 'long', TESTS_SEED: `${ledger.seed}` });
-  console.log(`${due.length} of ${ledger.tests.length} files will run, with TESTS_SEED=${ledger.seed}.`);
-  for (const tier of TIERS) {
-    const tests = due.filter((test) => tierOf(test) === tier);
-    if (tests.length > 0) await runTier(tier, tests);
-  }
-  // What a test left open must not keep the run from ending.
-  process.exit(summarise());
+  if (process.argv.length === 2) rmSync(RESULTS, { force: true });
+  const commit = headCommit();
+  console.log(`Running ${tests.length} of the ${all.length} test files on ${commit}.`);
+  const status = await runFiles(tests, RESULTS);
+  const open = openFiles().length;
+  console.log(`${results().length - open} of the ${all.length} files have passed.`);
+  if (open > 0) console.log(`After a mend, or to go on, run  npm run test:release -- --since ${commit}`);
+  process.exitCode = printSummary(results(), Math.max(status, Math.sign(open)));
 }

@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { affectedTests } from '../scripts/testing/affected.mjs';
+import { CORE } from '../scripts/testing/core.mjs';
+import { limitTests, nearestTests } from '../scripts/testing/nearest.mjs';
+import { findTestFiles } from '../scripts/testing/test-files.mjs';
 
 const [LOG, SHOP, COMMAND] = ['packages/log/test/log.test.ts', 'packages/shop/test/shop.test.ts', 'tests/e2e/command.test.ts'];
 const SCAN = 'tests/scan.test.ts';
@@ -27,4 +30,41 @@ test.each([
   ['package-lock.json', [LOG, SHOP, COMMAND]],
 ])('a change of %s affects %j, and the tests that read the whole tree', (path, tests) => {
   expect(affectedTests({ changed: [path], files: Object.keys(TREE), read: (file) => TREE[file] })).toEqual([...tests, SCAN]);
+});
+
+describe('the slow tests near a change', () => {
+  const [BACKUP, PROBES] = ['tests/peers/postgres-backup.test.ts', 'tests/peers/postgres-probes.test.ts'];
+  const [STOP, COPIES] = ['packages/drivers/test/slow/stop.test.ts', 'packages/drivers/test/slow/copies.test.ts'];
+  const [SEEDS, STORE] = ['packages/simulator/test/slow/seeds.test.ts', 'packages/store/test/slow/backup.test.ts'];
+  const tree: Readonly<Record<string, string>> = {
+    'packages/simulator/package.json': JSON.stringify({ dependencies: { '@reknit/store': '*' } }),
+    [STOP]: '',
+    [COPIES]: 'takes a backup of postgres',
+    [SEEDS]: '',
+    [STORE]: '',
+    [PROBES]: `import '../support/servers.js';`,
+    [BACKUP]: '',
+  };
+  const files = Object.keys(tree);
+  const nearest = (...changed: string[]): string[] =>
+    nearestTests({ tests: files.slice(1), changed, files, read: (file) => tree[file] });
+
+  test.each([
+    ['packages/drivers/src/postgres/backups/restore.ts', [BACKUP, COPIES, STOP, PROBES]],
+    ['packages/store/src/index.ts', [SEEDS, STORE]],
+    ['tests/support/servers.ts', [PROBES]],
+    ['docs/backup.md', []],
+    ['tests/e2e/deleted.test.ts', []],
+  ])('of %s are %j', (path, tests) => {
+    expect(nearest(path)).toEqual(tests);
+  });
+
+  test('begin with the changed tests, and each kind has its own limit', () => {
+    const tests = nearest('packages/drivers/src/postgres/backup.ts', STORE, PROBES);
+    expect(limitTests(tests, { inPackages: 2, spanning: 1 })).toEqual([STORE, COPIES, PROBES]);
+  });
+});
+
+test('every file of the core exists', () => {
+  expect(findTestFiles()).toEqual(expect.arrayContaining(CORE));
 });

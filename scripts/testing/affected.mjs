@@ -1,9 +1,7 @@
 // Finds the test files that a change can affect. A file depends on every module or file that it names in a string, so the graph
 // includes the scripts, threads and commands that tests start.
 import { posix } from 'node:path';
-import { proofsOf } from './proofs.mjs';
 import { isTest } from './test-files.mjs';
-import { tierOf } from './tiers.mjs';
 
 const { basename, dirname, join } = posix;
 
@@ -33,7 +31,7 @@ function sourcesOf(path) {
 }
 
 /** Maps each path to the files that name it. */
-function usersByPath(files, read) {
+export function usersByPath({ files, read }) {
   const entries = entryPoints(files, read);
   const users = new Map();
   const addUser = (path, file) => users.set(path, (users.get(path) ?? new Set()).add(file));
@@ -60,30 +58,15 @@ function readersOf(path, files, read) {
   return files.filter((file) => /(^|\/)tests?\//.test(file) && CODE.test(file) && isReader(file));
 }
 
-/** Returns a function that finds the tests which name some changed files, directly or through others. */
-export function dependentTests({ files, read }) {
-  const users = usersByPath(files, read);
-  const tests = files.filter((file) => file.endsWith('.test.ts'));
-  return (changed) => {
-    const reached = new Set(changed.flatMap((path) => [path, ...readersOf(path, files, read)]));
-    for (const path of reached) for (const user of users.get(path) ?? []) reached.add(user);
-    const isAll = reached.has(CONFIG) || changed.some((path) => SETTINGS.test(path));
-    return isAll ? tests : tests.filter((file) => reached.has(file));
-  };
-}
-
-export const readsWholeTree = (test) => SCANNING.test(test);
-
-/** All paths are relative to the repository's root. `changed` may name deleted files. */
+/**
+ * Returns the tests that name a changed file, directly or through other files, and those that read the whole tree.
+ * All paths are relative to the repository's root. `changed` may name deleted files.
+ */
 export function affectedTests({ changed, files, read }) {
   if (changed.length === 0) return [];
-  const dependent = new Set(dependentTests({ files, read })(changed));
-  return files.filter((file) => dependent.has(file) || readsWholeTree(file));
-}
-
-/** Of the slower files, it keeps only those that have changed themselves, or prove a changed folder. */
-export function nearestTests({ changed, files, read }) {
-  const quick = affectedTests({ changed, files, read }).filter((test) => tierOf(test) === 'quick');
-  const nearest = new Set([...quick, ...proofsOf(changed), ...changed.filter(isTest)]);
-  return files.filter((file) => nearest.has(file));
+  const users = usersByPath({ files, read });
+  const reached = new Set(changed.flatMap((path) => [path, ...readersOf(path, files, read)]));
+  for (const path of reached) for (const user of users.get(path) ?? []) reached.add(user);
+  const isAll = reached.has(CONFIG) || changed.some((path) => SETTINGS.test(path));
+  return files.filter((file) => isTest(file) && (isAll || reached.has(file) || SCANNING.test(file)));
 }

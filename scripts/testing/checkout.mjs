@@ -1,26 +1,34 @@
 // What git knows of the checkout in the current directory.
-import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { refuse } from './command-line.mjs';
 
-const git = (...words) => execFileSync('git', words, { encoding: 'utf8', maxBuffer: 1024 ** 3 });
+function git(...words) {
+  const { status, stdout, stderr } = spawnSync('git', words, { encoding: 'utf8', maxBuffer: 1024 ** 3 });
+  return status === 0 ? stdout : refuse(stderr?.split('\n')[0] ?? 'git is not installed.');
+}
+
 const pathsOf = (command, ...words) =>
   git(command, '-z', ...words)
     .split('\0')
     .filter(Boolean);
 
-/** The changes of so many commits count as recent. It is about the number that is pushed at once. */
-const RECENT_COMMITS = 50;
+/** The files that are committed, or would be by `git add`. @param named files or folders, each of which must match */
+export const listFiles = (named = []) => [
+  ...new Set(pathsOf('ls-files', '--cached', '--others', '--exclude-standard', '--error-unmatch', '--', ...named)),
+];
 
-/** The files that are committed, or would be by `git add`. */
-export const listFiles = () =>
-  [...new Set(pathsOf('ls-files', '--cached', '--others', '--exclude-standard'))].filter(existsSync).sort();
+export const readTree = () => ({ files: listFiles().filter(existsSync).sort(), read: (path) => readFileSync(path, 'utf8') });
 
-/** A commit's number is one more than that of its first parent. */
-export const numberOf = (commit) => Number(git('rev-list', '--count', '--first-parent', commit));
+export const headCommit = () => git('rev-parse', '--short', 'HEAD').trim();
 
-export const changedUpTo = (commit) => pathsOf('log', `-${RECENT_COMMITS}`, '--format=', '--name-only', '--no-renames', commit);
+export const countCommits = () => Number(git('rev-list', '--count', '--first-parent', 'HEAD'));
 
-export const uncommitted = () => [
-  ...pathsOf('diff', '--name-only', 'HEAD'),
+/** The files that the last commits have changed, the newest first. */
+export const changedByLast = (commits) => pathsOf('log', `-${commits}`, '--format=', '--name-only', '--no-renames');
+
+/** The files that differ from the point where this branch left a commit, and new ones. */
+export const changedSince = (commit) => [
+  ...pathsOf('diff', '--name-only', '--no-renames', '--merge-base', commit, '--'),
   ...pathsOf('ls-files', '--others', '--exclude-standard'),
 ];

@@ -1,18 +1,25 @@
 // Runs test files with vitest, prints each as it ends, and returns their results.
 import { relative } from 'node:path';
 import { DefaultReporter, parseCLI, startVitest } from 'vitest/node';
+import { NOT_RUN } from './results.mjs';
 
 /** Collects what vitest's JSON lacks: files that never finished, because their process died, and errors outside of tests. */
 class Recorder {
   files = [];
   looseErrors = 0;
   #planned = [];
+  /** The files that have ended in time, and those in which a test has failed in time. */
+  #decided = new Set();
   #ended = 0;
+  #isStopped = false;
+  #timer;
   #vitest;
   #onFile;
+  #stopAtMs;
 
-  constructor(onFile) {
+  constructor({ onFile, stopAtMs }) {
     this.#onFile = onFile;
+    this.#stopAtMs = stopAtMs;
   }
 
   onInit(vitest) {
@@ -21,17 +28,27 @@ class Recorder {
 
   onTestRunStart(specifications) {
     this.#planned = specifications.map(({ moduleId }) => moduleId);
+    if (this.#stopAtMs !== undefined) this.#timer = setTimeout(() => this.#stop(), this.#stopAtMs - Date.now());
+  }
+
+  #stop() {
+    console.log('== the time is up, so the remaining files do not run');
+    this.#isStopped = true;
+    void this.#vitest.cancelCurrentRun('time-limit');
   }
 
   /** vitest prints the errors only at the end, which may be an hour later. */
   onTestCaseResult(test) {
     const { state, errors } = test.result();
-    if (state !== 'failed') return;
+    if (state !== 'failed' || this.#isStopped) return;
+    this.#decided.add(test.module.moduleId);
     const [error] = errors;
     console.log(`✗ ${relative(process.cwd(), test.module.moduleId)} fails at "${test.name}":\n${detailsOf(error)}`);
   }
 
   onTestModuleEnd(module) {
+    if (this.#isStopped) return;
+    this.#decided.add(module.moduleId);
     const unhandled = this.#vitest.state.getUnhandledErrors().find((error) => error.VITEST_TEST_PATH === module.moduleId);
     const file = summaryOf(module.moduleId, module, unhandled);
     const { path, outcome, seconds, cpuSeconds } = file;
@@ -43,9 +60,14 @@ class Recorder {
   }
 
   onTestRunEnd(modules, errors) {
+    clearTimeout(this.#timer);
     const byPath = new Map(modules.map((module) => [module.moduleId, module]));
     const unhandled = new Map(errors.toReversed().map((error) => [error.VITEST_TEST_PATH, error]));
-    this.files = this.#planned.map((path) => summaryOf(path, byPath.get(path), unhandled.get(path)));
+    this.files = this.#planned.map((path) =>
+      this.#isStopped && !this.#decided.has(path)
+        ? { path: relative(process.cwd(), path), outcome: NOT_RUN }
+        : summaryOf(path, byPath.get(path), unhandled.get(path)),
+    );
     const unfinished = this.files.filter(({ finished }) => !finished).length;
     const unattributed = errors.filter((error) => !byPath.has(error.VITEST_TEST_PATH)).length;
     this.looseErrors = Math.max(0, unattributed - unfinished);
@@ -91,23 +113,27 @@ function detailsOf({ message, diff, stack = '' } = {}) {
 const describe = (where, error) => `${where}: ${error?.message.split('\n')[0]}`.slice(0, 400);
 
 /**
- * @param suite a tier, and optionally groups of it: TIER[:GROUP...]
+ * @param suite a mode of vitest.config.ts, and optionally groups of it: MODE[:GROUP...]
  * @param words the arguments of vitest
  * @param only the files to run, whatever the words select
  * @param onFile gets the result of each file as it ends. A later error can still fail the file in what is returned.
+ * @param stopAtMs the time at which the run is cancelled
+ * @returns `hasFailed` is true for a failure that belongs to no file, such as a filter that matches nothing
  */
-export async function runSuite(suite, { words = [], only, onFile } = {}) {
-  const recorder = new Recorder(onFile);
-  const [tier, ...groups] = suite.split(':');
+export async function runSuite(suite, { words = [], only, onFile, stopAtMs } = {}) {
+  const recorder = new Recorder({ onFile, stopAtMs });
+  const [mode, ...groups] = suite.split(':');
   const { filter, options } = parseCLI([
     'vitest',
     'run',
     '--mode',
-    tier,
+    mode,
     ...groups.map((group) => `--project=${group}`),
     ...words,
   ]);
   process.exitCode = undefined;
   await startVitest(only ?? filter, { ...options, reporters: [new WithoutFiles({ summary: false }), recorder] });
-  return { files: recorder.files, looseErrors: recorder.looseErrors, passed: (process.exitCode ?? 0) === 0 };
+  const { files, looseErrors } = recorder;
+  const isExplained = looseErrors === 0 && files.some(({ outcome }) => outcome !== 'passed');
+  return { files, hasFailed: (process.exitCode ?? 0) !== 0 && !isExplained };
 }

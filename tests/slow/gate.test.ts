@@ -2,10 +2,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { createVitest } from 'vitest/node';
+import { CORE } from '../../scripts/testing/core.mjs';
+import { findTestFiles } from '../../scripts/testing/test-files.mjs';
 import { tierOf } from '../../scripts/testing/tiers.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -15,8 +16,7 @@ const STEPS = `
 call() { echo "$1" >> calls; [ "$1" != "$FAILING" ]; }
 suite() {
   call "$1" && outcome='"passed", "passedTests": 1, "failedTests": 0' || outcome='"failed", "passedTests": 0, "failedTests": 1'
-  mkdir -p tmp/test-results
-  echo "{ \\"files\\": [{ \\"path\\": \\"$1\\", \\"outcome\\": $outcome }] }" > "tmp/test-results/$1.json"
+  echo "{ \\"path\\": \\"$1\\", \\"outcome\\": $outcome }" >> "$TESTS_RESULTS"
   [ "$1" != "$FAILING" ]
 }`;
 
@@ -27,11 +27,12 @@ const STAND_INS = {
     if [ "$1" = cit ]; then call "cit, ignore-scripts=$npm_config_ignore_scripts" && script test; else script "$2" "$4"; fi`,
   node: `
     case $1 in
-      scripts/run-tests.mjs) name=$2; shift 2; echo "$*" > "$name.words"; suite "$name" ;;
-      scripts/gate-files.mjs) cd '${ROOT}' && exec '${process.execPath}' "$@" ;;
+      scripts/run-tests.mjs) suite "$2" ;;
+      scripts/test-gate.mjs) shift; suite "$(echo slow "$@")" ;;
       scripts/sum-results.mjs) exec '${process.execPath}' "$@" ;;
     esac`,
   tsc: 'call build',
+  npx: 'call types',
   biome: 'call lint',
   knip: 'call knip',
   micromamba: '',
@@ -45,10 +46,7 @@ const STAND_INS = {
 interface Run {
   readonly status: number | null;
   readonly lastLine: string | undefined;
-  readonly output: string;
   readonly calls: readonly string[];
-  /** The arguments of a suite. */
-  wordsOf(suite: string): string[];
 }
 
 function runGate(failing: string = '', command: string = 'bash .ci/run'): Run {
@@ -65,60 +63,34 @@ function runGate(failing: string = '', command: string = 'bash .ci/run'): Run {
   const { status, stdout } = spawnSync('sh', ['-c', command], { cwd: home, env, encoding: 'utf8' });
   const lines = (text: string): string[] => text.trimEnd().split('\n');
   const read = (name: string): string => (existsSync(join(home, name)) ? readFileSync(join(home, name), 'utf8') : '');
-  const wordsOf = (suite: string): string[] => read(`${suite}.words`).trim().split(' ');
-  return { status, output: stdout, lastLine: lines(stdout).at(-1), calls: lines(read('calls')).filter(Boolean), wordsOf };
+  return { status, lastLine: lines(stdout).at(-1), calls: lines(read('calls')).filter(Boolean) };
 }
 
-const testSteps = ({ calls }: Run): string[] => calls.filter((call) => !/^(cit|apt-get|build|lint|knip)/.test(call)).sort();
+/** The files that a script lists for this checkout. */
+const listed = (script: string, ...words: string[]): string[] =>
+  execFileSync(process.execPath, [`scripts/${script}.mjs`, '--list', ...words], { cwd: ROOT, encoding: 'utf8' }).match(
+    /\S+\.test\.ts$/gm,
+  ) ?? [];
 
-/** The files that vitest finds for the suites of a run. */
-async function filesOf(run: Run): Promise<string[]> {
-  const files: string[] = [];
-  for (const suite of testSteps(run)) {
-    const [mode, ...project] = suite.split(':');
-    const filters = run.wordsOf(suite).filter((word) => word.endsWith('.test.ts'));
-    const vitest = await createVitest({ root: ROOT, mode, project, watch: false });
-    try {
-      files.push(...(await vitest.globTestSpecifications(filters)).map(({ moduleId }) => relative(ROOT, moduleId)));
-    } finally {
-      await vitest.close();
-    }
-  }
-  return files.sort();
-}
-
-const filesOfTiers = (...tiers: string[]): string[] =>
-  execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.test.ts'], { cwd: ROOT, encoding: 'utf8' })
-    .trimEnd()
-    .split('\n')
-    .filter((path) => tiers.includes(tierOf(path)))
-    .sort();
-
-test('the gate calls npm cit without install scripts, and runs the linters and the other tests', () => {
-  const run = runGate();
-  expect(run).toMatchObject({ status: 0, lastLine: '3 passed, 0 failed' });
-  expect(run.calls).toEqual(expect.arrayContaining(['cit, ignore-scripts=true', 'lint', 'knip', 'apt-get install']));
+test('the gate calls npm cit without install scripts, and runs the linters, the type check and the chosen slow tests', () => {
+  const run = runGate('', 'bash .ci/run --part 3');
+  expect(run).toMatchObject({ status: 0, lastLine: '2 passed, 0 failed' });
+  expect(run.calls).toEqual(
+    expect.arrayContaining(['cit, ignore-scripts=true', 'lint', 'knip', 'types', 'apt-get install', 'slow --part 3']),
+  );
 });
 
-test('the gate runs the quick tier and what --list prints, and counts the files that were not drawn', async () => {
-  const list = runGate('', 'bash .ci/run --list');
-  expect(list).toMatchObject({ status: 0, calls: [] });
-  const run = runGate();
-  const files = await filesOf(run);
-  expect(files).toEqual([...filesOfTiers('quick'), ...list.output.match(/\S+\.test\.ts$/gm)!].sort());
-  const leftOut = filesOfTiers('quick', 'gate').length - files.length;
-  expect(leftOut).toBeGreaterThan(0);
-  expect(run.output).toContain(`; ${leftOut} files were not drawn\n`);
+test('the core and the parts of the gate hold each of its files once', () => {
+  const parts = Array.from({ length: 8 }, (_, at) => listed('test-gate', 'part', '--part', `${at + 1}`));
+  expect([...CORE, ...parts.flat()].sort()).toEqual(findTestFiles().filter((path) => tierOf(path) === 'gate'));
 });
 
-test('with --all the gate runs each of its files once', async () => {
-  const run = runGate('', 'bash .ci/run --all');
-  expect(await filesOf(run)).toEqual(filesOfTiers('quick', 'gate'));
-  expect(run.output).toContain('; 0 files were not drawn\n');
+test('the parts of the release run hold each test file once', () => {
+  expect(['1', '2', '3', '4'].flatMap((part) => listed('test-release', '--part', part)).sort()).toEqual(findTestFiles());
 });
 
-test('the gate refuses an unknown argument, and runs nothing', () => {
-  expect(runGate('', 'bash .ci/run --al')).toMatchObject({ status: 2, calls: [] });
+test.each([['--al'], ['--part', '0'], ['--part', '9'], ['cor']])('the gate refuses %s', (...words) => {
+  expect(spawnSync(process.execPath, ['scripts/test-gate.mjs', '--list', ...words], { cwd: ROOT }).status).toBe(2);
 });
 
 test('the sample of the mutants and their rest are all of them', () => {
@@ -129,12 +101,12 @@ test('the sample of the mutants and their rest are all of them', () => {
   expect([...mutants('--sample'), ...mutants('--rest')].sort()).toEqual(mutants().sort());
 });
 
-test.each(['lint', 'knip', 'quick', 'apt-get install', 'gate:pure:virtual', 'gate:mocked:isolated:real:alone'])(
+test.each(['lint', 'knip', 'types', 'quick', 'apt-get install', 'slow'])(
   'a failure of %s fails the gate and skips no test',
   (step) => {
     const run = runGate(step);
     expect(run).toMatchObject({ status: 1, lastLine: expect.stringMatching(/^[1-9]\d* passed, 1 failed$/) });
-    expect(testSteps(run)).toEqual(testSteps(runGate()));
+    expect(run.calls).toEqual(expect.arrayContaining(['quick', 'slow']));
   },
 );
 

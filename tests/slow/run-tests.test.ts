@@ -7,6 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 const scriptOf = (name: string): string => fileURLToPath(new URL(`../../scripts/${name}.mjs`, import.meta.url));
 
+const RESULTS = 'tmp/results.jsonl';
+
 /** With `--globals` they import nothing, and so need no node_modules. Each flaky one fails until its mark is there. */
 const PASSING = `test('passes', () => {}); test('passes too', () => {});`;
 const FAILING = `test('passes', () => {}); test('fails', () => { throw new Error('always'); });`;
@@ -24,22 +26,23 @@ interface Ended {
   readonly lines: readonly string[];
 }
 
-describe('a suite in CI', () => {
+describe('a suite whose results are kept', () => {
   let project: string;
 
   const run = (script: string, words: readonly string[], env: NodeJS.ProcessEnv = {}): Ended => {
-    const { CI: _, ...inherited } = process.env;
     const { status, stdout } = spawnSync(process.execPath, [scriptOf(script), ...words], {
       cwd: project,
-      env: { ...inherited, ...env },
+      env: { ...process.env, ...env },
       encoding: 'utf8',
     });
     return { status, lines: stdout.trimEnd().split('\n') };
   };
-  const suite = (filter: string, env: NodeJS.ProcessEnv = { CI: 'true' }): Ended =>
-    run('run-tests', ['small', '--globals', filter], env);
+  const suite = (filter: string, env: NodeJS.ProcessEnv = { TESTS_RESULTS: RESULTS }): Ended => {
+    rmSync(join(project, RESULTS), { force: true });
+    return run('run-tests', ['small', '--globals', '--maxWorkers=1', filter], env);
+  };
   const sum = (failedSteps: number): Ended => {
-    const { status, lines } = run('sum-results', ['tmp/test-results', String(failedSteps)]);
+    const { status, lines } = run('sum-results', [RESULTS, String(failedSteps)]);
     // The table of the dearest files ends with an empty line.
     return { status, lines: lines.slice(lines.lastIndexOf('') + 1) };
   };
@@ -50,6 +53,7 @@ describe('a suite in CI', () => {
       passing: PASSING,
       failing: FAILING,
       skips: `test('passes', () => {}); test.runIf(false)('needs a program', () => {});`,
+      endless: `test('never ends', () => new Promise(() => {}), 600_000);`,
       broken: `throw new Error('before any test');`,
       'flaky-test': failingOnce(`throw new Error('once');`),
       'flaky-process': failingOnce(`process.kill(process.pid, 'SIGKILL'); await new Promise(() => {});`),
@@ -100,9 +104,15 @@ describe('a suite in CI', () => {
     expect(sum(2)).toEqual({ status: 1, lines: ['2 passed, 2 failed'] });
   });
 
-  it('prints each file as it ends and among the dearest, and counts skipped tests', () => {
-    expect(suite('skips').lines.join('\n')).toMatch(/\[1\/1\] passed skips.*dearest files\n.* skips\.test\.mjs/s);
+  it('prints each file as it ends, and counts skipped tests', () => {
+    expect(suite('skips').lines.join('\n')).toMatch(/\[1\/1\] passed skips/);
     expect(sum(0)).toEqual({ status: 0, lines: ['skipped: 1 in skips.test.mjs', '1 skipped', '1 passed, 0 failed'] });
+  });
+
+  it('stops at its time limit, and lists the files that have not run', () => {
+    const limited = { TESTS_RESULTS: RESULTS, TESTS_STOP_AT: `${Date.now() / 1000 + 3}` };
+    expect(suite('endless', limited).status).toBe(0);
+    expect(sum(0)).toEqual({ status: 1, lines: ['not run: endless.test.mjs', '0 passed, 0 failed'] });
   });
 
   it('repeats nothing elsewhere, and names a failure at once', () => {

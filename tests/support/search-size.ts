@@ -1,7 +1,7 @@
 // How far a test searches, and from where: `npm test` and the gate have time for a part and keep their seeds, so that they fail for
-// a change of the code and for nothing else. The release run and the mode `long` search to the end, with new seeds.
+// a change of the code and for nothing else. The mode `search` searches to the end, with new seeds.
 
-/** vitest.config.ts or scripts/test-release.mjs sets both variables. */
+/** vitest.config.ts sets both variables. */
 const isLong = process.env.REKNIT_TESTS === 'long';
 export const SEED_OFFSET: number = isLong ? Number(process.env.TESTS_SEED) : 0;
 
