@@ -30,7 +30,7 @@ function proseOf({ text, comments }, { start }) {
   const comment = comments.findLast(({ end }) => end <= start);
   if (comment === undefined || text.slice(comment.end, start).trim() !== '') return '';
   const prose = comment.value.replace(/^\s*\*/gm, '').split('@example')[0];
-  return oneLine(prose.replace('@deprecated', 'Deprecated:').replace(/@param (\w+)/g, '`$1`:'));
+  return oneLine(prose.replace(/@param (\w+)/g, '`$1`:'));
 }
 
 const oneLine = (text) => text.replace(/\s+/g, ' ').trim();

@@ -84,7 +84,6 @@ const RECOVERY = 'packages/recovery/src/';
 /** The folders of the recovery engine as ARCHITECTURE.md orders them, followed by its entry point. */
 const recoveryOrder: readonly string[] = [
   ...[...architecture.matchAll(/^\| `recovery\/(\w+)` \|/gm)].map(([, folder]) => folder!),
-  'deprecated',
   'index',
 ];
 const recoveryFolderOf = (path: string): string => path.slice(RECOVERY.length).split(/[/.]/)[0]!;

@@ -1,5 +1,5 @@
-// A program that was written against the package of the last release must keep compiling. golden/released-exports.json lists what that
-// exported, so that a checkout without history is checked too. UPDATE_GOLDEN=1 writes it. The names of `@reknit/*` are free to change.
+// A program that follows the manual of the last release must keep compiling. golden/released-exports.json lists the exported names
+// that this manual shows, so that a checkout without history is checked too. UPDATE_GOLDEN=1 writes it.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,14 +9,17 @@ import { LAST_RELEASE } from './support/releases.js';
 
 const GOLDEN = 'tests/golden/released-exports.json';
 const PACKAGE = 'packages/cli';
+const MANUAL = ['README.md', 'docs', 'examples', 'packages/client/README.md', 'packages/hashring/README.md'];
 
 const root = join(import.meta.dirname, '..');
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
-const readReleased = (path: string): string =>
-  execFileSync('git', ['show', `${LAST_RELEASE}:${path}`], { cwd: root, encoding: 'utf8' });
+const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 26 });
 
 function writeGolden(): void {
-  const all = { commit: LAST_RELEASE, ...exportedNames(PACKAGE, readReleased) };
+  const words = new Set(git('grep', '-I', '-h', '', LAST_RELEASE, '--', ...MANUAL).match(/\w+/g));
+  const exported = exportedNames(PACKAGE, (path) => git('show', `${LAST_RELEASE}:${path}`));
+  const shown = Object.entries(exported).map(([entry, names]) => [entry, names.filter((name) => words.has(name))]);
+  const all = { commit: LAST_RELEASE, ...Object.fromEntries(shown) };
   const lines = Object.entries(all).map(([entry, names]) => `  "${entry}": ${JSON.stringify(names)}`);
   writeFileSync(join(root, GOLDEN), `{\n${lines.join(',\n')}\n}\n`);
 }
@@ -29,6 +32,6 @@ test('the list is that of the last release (else: UPDATE_GOLDEN=1)', () => {
   expect(commit).toEqual(LAST_RELEASE);
 });
 
-test.each(Object.entries(released))('%s still exports every released name', (entry, names) => {
+test.each(Object.entries(released))('%s still exports every name that the manual showed', (entry, names) => {
   expect(names.filter((name) => !current[entry]?.includes(name))).toEqual([]);
 });

@@ -82,7 +82,7 @@ test('replace follows an instance to another host, in maintenance too, and statu
     await bench.startHost(host);
     expect(bench.run('mode', 'maintenance', '--for', '10m')).toMatchObject({ code: 0 });
   }
-  expect(bench.run('replace', 'web-1')).toMatchObject({ code: 0, output: expect.stringMatching(/web-1 is replaced, verified/) });
+  expect(bench.run('recreate', 'web-1')).toMatchObject({ code: 0, output: expect.stringMatching(/web-1 is replaced, verified/) });
   expect(await hostOf(1)).toBe('b');
   await expect.poll(() => bench.run('status').output, COMMAND_PACE).toMatch(/elsewhere +web-1 +runs on b/);
   const pids = await Promise.all([1, 2].map(serving));

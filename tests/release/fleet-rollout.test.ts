@@ -1,9 +1,8 @@
 // The rarer paths of a fleet's rollouts, with production agents in virtual time.
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { utf8Decode } from '@reknit/base';
-import { cancelRollout } from '@reknit/operations/apply';
+import { cancelRollout, rollBack, scaleComponent } from '@reknit/operations/apply';
 import { askAgent } from '@reknit/operations/cluster';
-import { rollBackFleet, scaleFleet } from '@reknit/operations/fleet-rollout';
 import { expect, test } from 'vitest';
 import { inFleet, stepsOf, web } from '../support/virtual-fleet.js';
 import { OPERATOR } from '../truth/virtual/commands.js';
@@ -13,11 +12,11 @@ test('instances are added, removed and taken to other hosts, also past a host th
   inFleet(web('v1'), async (fleet) => {
     const { world } = fleet;
     await world.apply({ kind: 'cut-off', host: 'b' });
-    await fleet.run(() => scaleFleet('web', 0, OPERATOR));
+    await fleet.run((options) => scaleComponent('web', 0, options));
     await world.apply({ kind: 'reconnect' });
     await fleet.settled();
     expect(await fleet.versions()).toEqual([]);
-    await fleet.run(() => scaleFleet('web', 3, OPERATOR));
+    await fleet.run((options) => scaleComponent('web', 3, options));
     expect(await fleet.versions()).toEqual(['v1', 'v1', 'v1']);
     fleet.outages.length = 0;
     for (const hosts of [['a', 'c'], ['a'], ['b']]) {
@@ -42,7 +41,7 @@ test('a link that points to a new release is deployed, and a rollback names the 
       changes: [{ kind: 'restarted', causes: ['cwd'] }],
       rollout: { phase: 'applied' },
     });
-    expect(stepsOf(await fleet.run(() => rollBackFleet(undefined, OPERATOR)))).toHaveLength(2);
+    expect(stepsOf(await fleet.run((options) => rollBack(undefined, options)))).toHaveLength(2);
     for (const host of HOSTS) expect(fleet.configOf(host).components![0]!.cwd).toMatch(/\/r1$/);
   }));
 

@@ -60,7 +60,7 @@ const pidsIn = ({ instances }: Status): Readonly<Record<string, number | null>> 
 
 /** The command is not waited for: an agent of the first release may start the instance without taking over its incident. */
 async function move(name: string, { from, to }: Readonly<Record<'from' | 'to', Host>>): Promise<void> {
-  const command = begin(from, 'replace', name);
+  const command = begin(from, 'recreate', name);
   const isThere = (there: Status): boolean => name in pidsIn(there) && there.openIncidents.length === 0;
   await expect.poll(async () => isThere(await status(to)), { interval: 1000 }).toBe(true);
   await command.kill();

@@ -1,8 +1,7 @@
 // A start waits for a job on another host, with production agents in virtual time. The migration runs on c.
-import { applyToFleet, restartInFleet } from '@reknit/operations/fleet-rollout';
+import { applyFile } from '@reknit/operations/apply';
 import { expect, test } from 'vitest';
 import { inFleet, migrated, type VirtualFleet } from '../support/virtual-fleet.js';
-import { OPERATOR } from '../truth/virtual/commands.js';
 import { HOSTS, UNMIGRATED } from '../truth/world.js';
 
 /** Stops the fleet, and starts a and b from a file with another version. */
@@ -78,7 +77,7 @@ test("a job's host that never starts is awaited for a minute, and not at all aft
 
 test('a job can be restarted again once the file from before its failure has been applied', () =>
   inFleet(migrated('v1'), async (fleet) => {
-    const restart = () => fleet.run(() => restartInFleet('migrate', OPERATOR));
+    const restart = () => fleet.restart('migrate');
     await fleet.apply(migrated(UNMIGRATED));
     await expect(restart()).rejects.toThrow(/was undone.*--fleet/);
     expect((await fleet.apply(migrated('v1'))).rollout?.phase).toBe('applied');
@@ -94,7 +93,7 @@ test('a second deploy waits for the migration of the first, and says whose it is
     const waits: string[] = [];
     const onProgress = (_, { waitingFor }) => waits.push(waitingFor);
     const file = fleet.write('later.yaml', migrated('v3'));
-    const second = await fleet.run(() => applyToFleet(file, { ...OPERATOR, by: 'colleague', onProgress }), 'b');
+    const second = await fleet.run((options) => applyFile(file, { ...options, by: 'colleague', onProgress }), 'b');
     await first;
     expect([second.rollout.phase, world.machineOn('c').migrated, [...fleet.early]]).toEqual(['applied', ['v1', 'v2', 'v3'], []]);
     expect(waits.join()).toContain('the run that operator has started to finish');

@@ -4,7 +4,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { isUnderWay } from '@reknit/host/agent';
 import { applyFile, type ChangeOptions, type ChangeResult, restartComponent } from '@reknit/operations/apply';
 import { askAgent, readAgentConfig } from '@reknit/operations/cluster';
-import type { FleetOutcome } from '@reknit/operations/fleet-rollout';
 import { OPERATOR } from '../truth/virtual/commands.js';
 import { VirtualWorld } from '../truth/virtual/virtual-world.js';
 import { HOSTS, type Host, JOB, type Plan } from '../truth/world.js';
@@ -76,11 +75,9 @@ export class VirtualFleet {
   }
 
   /** The operation gets the options of a change of all hosts. */
-  async run(operation: (options: ChangeOptions) => Promise<FleetOutcome>, on: Host = 'a'): Promise<ChangeResult> {
+  run(operation: (options: ChangeOptions) => Promise<ChangeResult>, on: Host = 'a'): Promise<ChangeResult> {
     const onPlanned = (_: unknown, warnings: readonly string[]): void => void this.warnings.push(...warnings);
-    const outcome = await this.world.runOn(on, () => operation({ ...OPERATOR, onPlanned, fleet: this.hosts.length > 1 }));
-    if ('loop' in outcome) throw new Error(`it needs the loop: ${outcome.loop}`);
-    return outcome;
+    return this.world.runOn(on, () => operation({ ...OPERATOR, onPlanned, fleet: this.hosts.length > 1 }));
   }
 
   apply(components: Components, on?: Host, confirm: readonly string[] = []): Promise<ChangeResult> {

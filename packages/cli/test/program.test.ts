@@ -121,18 +121,6 @@ test('the version is printed', async () => {
   expect(output).toMatch(/^\d+\.\d+\.\d+\n$/);
 });
 
-test.each([
-  [[], 'recreate'],
-  [['member'], 'swap'],
-])('under %j, "replace" is the hidden former name of "%s"', async (parent, name) => {
-  expect(await runProgram([...parent, '--help'])).toBe(0);
-  expect(output).toContain(`\n  ${name} `);
-  expect(output).not.toContain('\n  replace ');
-  output = '';
-  expect(await runProgram([...parent, 'replace', '--help'])).toBe(0);
-  expect(output).toContain(`$ reknit ${[...parent, name].join(' ')} n2`);
-});
-
 test('"help" prints the help of a command or a subcommand, and names a wrong word', async () => {
   expect(await runProgram(['help', 'member', 'add'])).toBe(0);
   expect(output).toMatch(/^Usage: reknit member add /);

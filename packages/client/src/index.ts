@@ -31,12 +31,11 @@ export type {
   ProtocolName,
   UpgradeUnderWay,
 } from './configuration.js';
-export type { LockOptions } from './coordination/acquire.js';
+export type { LockOptions, PlaceOptions } from './coordination/acquire.js';
 export type { Candidacy, CandidacyOptions } from './coordination/candidacy.js';
 export type { Coordination } from './coordination/coordination.js';
 export type { Election, Leader, Leadership } from './coordination/election.js';
 export type { Lock, Semaphore } from './coordination/lock.js';
-export type { PlaceOptions } from './deprecated.js';
 export type { Balance } from './endpoints.js';
 export { Code, CompactedError, EtcdError, type FailedOutcome, type FailureReason, LeaseLostError } from './errors.js';
 export {

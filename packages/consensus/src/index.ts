@@ -1,5 +1,4 @@
 export { nextBeat } from './beat.js';
-export * from './deprecated.js';
 export { MemoryGroup } from './memory-group.js';
 export { MemoryMember, type MemoryMemberOptions, type Turn } from './memory-member.js';
 export { type PaxosMessage, paxos } from './paxos/index.js';

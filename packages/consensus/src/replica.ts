@@ -208,8 +208,7 @@ export interface Schedulable {
   nextDeadline(): Millis;
 }
 
-/** The methods of `Schedulable` are optional so that older implementations still fit. Without them the deprecated fields are read. */
-export interface Replica<Message> extends Partial<Schedulable> {
+export interface Replica<Message> extends Schedulable {
   step(input: Input<Message>): void;
   /**
    * Appends a batch if leader. The payloads are owned by the replica from now on.
@@ -219,12 +218,6 @@ export interface Replica<Message> extends Partial<Schedulable> {
   /** Drains the effects. A second call without a step in between returns nothing. */
   effects(): Effects<Message>;
   status(): ReplicaStatus;
-  /** @deprecated Use `!hasWork()`. */
-  readonly atRest: boolean;
-  /** @deprecated `nextDeadline()` returns -Infinity in this case. */
-  readonly restless: boolean;
-  /** @deprecated Use `nextDeadline()`. */
-  readonly dueAt: Millis;
   /** Sets the clock for the following inputs. Work that has become due is left to the next tick. */
   advance(now: Millis): void;
   /** Tells whether this is a leader or a follower that has no work, and needs ticks only for heartbeats. The default is false. */

@@ -1,4 +1,3 @@
-export type * from './deprecated.js';
 export { FadingMax } from './fading-max.js';
 export { type Change, type DetectorOptions, FailureDetector } from './failure-detector.js';
 export { OwnClock } from './own-clock.js';

@@ -30,7 +30,6 @@ export { isClearedBy } from './databases/replication/overwrite.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './databases/replication/record.js';
 export { isStoppedPrimary } from './databases/replication/resume.js';
 export { addConfirm, describeLoss, lostByChange, refusalOfLoss } from './databases/replication/unreplicated.js';
-export * from './deprecated.js';
 export { againstMedian, CLOCK_OFF_MS, type ClockReading, WallStep } from './detect/clock-offset.js';
 export { Detectors, type DetectorsOptions, type Watch } from './detect/detectors.js';
 export { DiskSpaceJudge, type DiskSpaceLimits, type Room } from './detect/disk-space.js';

@@ -1,6 +1,5 @@
 export { addressOfUrl, usesTls, withoutTls } from './address.js';
 export { type Clock, sleep, type Timer, untilMultiple } from './clock.js';
-export { STRANGERS_FRAME_BYTES_MAX } from './deprecated.js';
 export { Dialer } from './dialer.js';
 export { type Disk, DiskError, type DiskErrorCode, type DiskFile } from './disk.js';
 export type { Logger, LogLevel } from './logger.js';

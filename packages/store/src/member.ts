@@ -490,14 +490,4 @@ export class StoreMember {
   newRequestId(): string {
     return toHex(this.runtime.random.bytes(8));
   }
-
-  /** @deprecated Use `diskSpace`. */
-  get room(): DiskSpace {
-    return this.diskSpace;
-  }
-
-  /** @deprecated Use `damage`. */
-  get rot(): readonly string[] {
-    return this.damage;
-  }
 }

@@ -25,8 +25,6 @@ interface Waiting {
 export class Slices {
   /** Bounds the memory of the answers that this work builds. */
   readonly budget: AnswerBudget;
-  /** @deprecated Use `budget`. */
-  readonly room: AnswerBudget;
   readonly #clock: Clock;
   /** The work that has yet to run in this round, the next one last. */
   #waiting: Waiting[] = [];
@@ -38,7 +36,6 @@ export class Slices {
 
   constructor(clock: Clock, memoryShare: number = 1) {
     this.budget = AnswerBudget.ofShare(memoryShare);
-    this.room = this.budget;
     this.#clock = clock;
   }
 

@@ -1,3 +1,2 @@
-export type * from './deprecated.js';
 export { openWal } from './open.js';
 export type * from './types.js';

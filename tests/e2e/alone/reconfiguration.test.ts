@@ -23,7 +23,7 @@ test('raft → paxos → zab → raft with a member replaced in between, under c
   await switched('paxos');
   const old = cluster.members[1]!;
   const next = await cluster.add();
-  await reknit('member', 'replace', 'n2', '--peer-urls', next.peerUrl, '--no-wait');
+  await reknit('member', 'swap', 'n2', '--peer-urls', next.peerUrl, '--no-wait');
   await next.start();
   await expect
     .poll(async () => JSON.parse(await reknit('member', 'list', '--json')), { interval: 200 })

@@ -2,7 +2,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { applyFile } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
-import { applyToFleet } from '@reknit/operations/fleet-rollout';
 import type { Change } from '@reknit/recovery/rollout';
 // An apply imports this when it first tries a backup, which would take virtual time.
 import '../../../packages/operations/src/backup/try-backup-place.js';
@@ -108,7 +107,7 @@ class EditRun {
   }
 
   async #carryOut({ way, hosts, whileDown }: Edit, present: File): Promise<Made['outcome']> {
-    if (way === 'fleet') return await this.#apply(hosts[0]!, applyToFleet);
+    if (way === 'fleet') return await this.#apply(hosts[0]!, (file, options) => applyFile(file, { ...options, fleet: true }));
     for (const [at, host] of hosts.entries()) {
       const outcome = way === 'up' ? await this.#restart(host, whileDown) : await this.#apply(host, applyFile);
       if (outcome === 'applied') continue;
@@ -128,7 +127,7 @@ class EditRun {
   }
 
   /** What the dry run accepts, the command must not refuse. */
-  async #apply(host: Host, apply: typeof applyToFleet | typeof applyFile): Promise<Made['outcome']> {
+  async #apply(host: Host, apply: typeof applyFile): Promise<Made['outcome']> {
     const run = async (dryRun: boolean) => {
       const { time } = this.world;
       // The checks before the plan read real key files, and try the real folder of a backup.
@@ -138,11 +137,9 @@ class EditRun {
         endChecks();
         if (dryRun) this.#warnings.push(...warnings);
       };
-      const result = await this.world
+      return await this.world
         .runOn(host, async () => await apply(this.#path, { ...OPERATOR, dryRun, onPlanned, confirm: [...this.#everDeclared] }))
         .finally(endChecks);
-      if ('loop' in result) throw new Error(`the fleet takes no rollout: ${result.loop}`);
-      return result;
     };
     const preview = await run(true).catch((error) => (error instanceof OperationError ? error : Promise.reject(error)));
     if (preview instanceof OperationError) {

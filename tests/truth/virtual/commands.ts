@@ -1,7 +1,13 @@
 // Names the operation behind each command of the checker, as `cli` does for a typed one.
-import { applyFile, cancelRollout, restartComponent, rollBack, scaleComponent } from '@reknit/operations/apply';
+import {
+  applyFile,
+  type ChangeResult,
+  cancelRollout,
+  restartComponent,
+  rollBack,
+  scaleComponent,
+} from '@reknit/operations/apply';
 import { askAgent, changeRestraints, nearestDirectory, switchOver } from '@reknit/operations/cluster';
-import { applyToFleet, type FleetOutcome, restartInFleet, rollBackFleet, scaleFleet } from '@reknit/operations/fleet-rollout';
 import { drainHost, rebalance, undrainHost } from '@reknit/operations/moves';
 import { approvePlan, giveOrder } from '@reknit/operations/orders';
 import { startInstances, stopInstances } from '@reknit/operations/stop-start';
@@ -59,12 +65,13 @@ export async function runCommand(command: Command, file: string): Promise<boolea
 }
 
 /** Returns undefined unless the command is a rollout of the whole fleet. */
-export function rollOutInFleet(command: Command, file: string): Promise<FleetOutcome> | undefined {
+export function rollOutInFleet(command: Command, file: string): Promise<ChangeResult> | undefined {
   if (command.fleet !== true) return undefined;
-  if (command.name === 'restart') return restartInFleet(command.component, OPERATOR);
-  if (command.name === 'scale') return scaleFleet(command.component, command.instances, OPERATOR);
-  if (command.name === 'rollback') return rollBackFleet(undefined, OPERATOR);
-  return command.name === 'apply' ? applyToFleet(file, OPERATOR) : undefined;
+  const options = { ...OPERATOR, fleet: true };
+  if (command.name === 'restart') return restartComponent(nearestDirectory(undefined), command.component, options);
+  if (command.name === 'scale') return scaleComponent(command.component, command.instances, options);
+  if (command.name === 'rollback') return rollBack(undefined, options);
+  return command.name === 'apply' ? applyFile(file, options) : undefined;
 }
 
 const isDone = (work: Promise<unknown>): Promise<boolean> => work.then(() => true);

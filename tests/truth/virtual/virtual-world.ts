@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
+import { NoCommonRollout } from '@reknit/operations/apply';
 import { askAgent, changeRestraints, findCluster, readStatus } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import { disarmKeyspace } from '@reknit/operations/keyspaces';
@@ -231,10 +232,12 @@ export class VirtualWorld implements World {
   command(host: Host, command: Command): Promise<boolean> {
     if (command.name === 'approve') this.#databases?.noteApproval();
     return this.#attempt(host, async () => {
-      const outcome = await rollOutInFleet(command, this.#file);
+      const outcome = await rollOutInFleet(command, this.#file)?.catch((error: unknown) =>
+        error instanceof NoCommonRollout ? error : Promise.reject(error),
+      );
       if (outcome === undefined) return await runCommand(command, this.#file);
       const isReached = (other: Host): boolean => this.#installations[other].hasAgent && this.#reaches(host, other);
-      if (!('loop' in outcome)) {
+      if (!(outcome instanceof NoCommonRollout)) {
         const { phase = 'applied' } = outcome.rollout ?? {};
         // The operator counts a host that is down as unfinished. One behind a cut link runs, so only the failure tells of it.
         const behind = outcome.behind.filter((each) => this.#installations[each.host as Host].hasAgent);
@@ -246,7 +249,7 @@ export class VirtualWorld implements World {
         );
         return false;
       }
-      this.#onLog?.(this.now(), host, `each host is changed separately, because ${outcome.loop}`);
+      this.#onLog?.(this.now(), host, `each host is changed separately, because ${outcome.reason}`);
       for (const each of HOSTS) if (!isReached(each) || !(await this.command(each, { ...command, fleet: false }))) return false;
       return true;
     });

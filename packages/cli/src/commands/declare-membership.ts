@@ -48,19 +48,17 @@ export function addMember(program: ReknitCommand): void {
     )
     .examples('member remove n4', 'member remove n4 --timeout 5m')
     .runs(async (name, options) => (await import('./member.js')).memberRemove(name, options));
-  // `replace` is the former name. It is a hidden command, because the help would show an alias.
-  for (const swap of [member.command('swap'), member.command('replace', { hidden: true })])
-    changing(swap.argument('<member>', 'the name or id of the member to remove'))
-      .summary('Replace a member with a new one in one step')
-      .description(
-        'Adds a new member. Once it has started and caught up, it becomes a voter and the old member is removed, in one step.',
-      )
-      .requiredOption('--peer-urls <list>', "the new member's peer URLs: http://HOST:PORT,…")
-      .examples(
-        'member swap n2 --peer-urls http://127.0.0.1:2410',
-        'member swap n2 --peer-urls http://127.0.0.1:2410 --timeout 10m',
-      )
-      .runs(async (name, options) => (await import('./member.js')).memberReplace(name, options));
+  changing(member.command('swap').argument('<member>', 'the name or id of the member to remove'))
+    .summary('Replace a member with a new one in one step')
+    .description(
+      'Adds a new member. Once it has started and caught up, it becomes a voter and the old member is removed, in one step.',
+    )
+    .requiredOption('--peer-urls <list>', "the new member's peer URLs: http://HOST:PORT,…")
+    .examples(
+      'member swap n2 --peer-urls http://127.0.0.1:2410',
+      'member swap n2 --peer-urls http://127.0.0.1:2410 --timeout 10m',
+    )
+    .runs(async (name, options) => (await import('./member.js')).memberReplace(name, options));
   addDrain(member);
   changing(member.command('cancel'))
     .summary('Cancel the membership change in progress')

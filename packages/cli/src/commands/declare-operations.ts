@@ -27,8 +27,9 @@ const REPAIRS = {
 } as const;
 
 function addRepairs(program: ReknitCommand): void {
-  const add = (command: ReknitCommand, name: string, action: keyof typeof REPAIRS): ReknitCommand =>
-    command
+  const add = (name: string, action: keyof typeof REPAIRS): ReknitCommand =>
+    program
+      .command(name)
       .summary(REPAIRS[action].summary)
       .description(
         `${REPAIRS[action].description} Refused if the cluster would lose its quorum. Exit code 0: verified; 1: failed or refused; 3: no agent answers.`,
@@ -41,10 +42,8 @@ function addRepairs(program: ReknitCommand): void {
       .examples(`${name} n2`, `${name} n2 --no-wait --json`)
       .routes({ byTarget: true })
       .runs(async (target, options) => (await import('./order.js')).order(action, target, options));
-  add(program.command('repair'), 'repair', 'repair');
-  add(program.command('recreate'), 'recreate', 'replace');
-  // `replace` is the former name. It is a hidden command, because the help would show an alias.
-  add(program.command('replace', { hidden: true }), 'recreate', 'replace');
+  add('repair', 'repair');
+  add('recreate', 'replace');
 }
 
 function addAnswers(program: ReknitCommand): void {

@@ -6,6 +6,9 @@ import { KeepAliveLease } from '../lease/keep-alive-lease.js';
 import { type Timeout, Wait } from '../wait.js';
 import { type Claim, QueueEntry } from './queue.js';
 
+/** Another name of `LockOptions`. */
+export type PlaceOptions = LockOptions;
+
 /** The options of a lock, a permit or a campaign. */
 export interface LockOptions {
   /** How many seconds others wait after this client has died. The default is 10. */

@@ -216,21 +216,6 @@ export abstract class EngineReplica<
     if (this.isQuiet()) onVouched(this.state, at);
   }
 
-  /** @deprecated Use `!hasWork()`. */
-  get atRest(): boolean {
-    return !this.hasWork();
-  }
-
-  /** @deprecated `nextDeadline()` returns -Infinity in this case. */
-  get restless(): boolean {
-    return this.nextDeadline() === Number.NEGATIVE_INFINITY;
-  }
-
-  /** @deprecated Use `nextDeadline()`. */
-  get dueAt(): Millis {
-    return this.nextDeadline();
-  }
-
   advance(now: Millis): void {
     const { state } = this;
     if (state.now !== undefined && now > state.now) state.now = now;

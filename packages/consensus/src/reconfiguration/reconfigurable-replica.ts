@@ -1,7 +1,7 @@
 // Runs a group through all its configuration epochs behind one interface. This file only dispatches inputs, to the replica of the
 // current epoch and to the files beside this one.
 import { ByteReader, MalformedBytesError, type Millis, unreachable } from '@reknit/base';
-import type { Input, Outbound, Proposed, Protocol, ReadOutcome, Replica, Schedulable, SnapshotOffer } from '../replica.js';
+import type { Input, Outbound, Proposed, Protocol, ReadOutcome, Schedulable, SnapshotOffer } from '../replica.js';
 import type { Epoch, NodeId } from '../types.js';
 import { askAhead, askForRest, onDecided, onFetch, onInstalled, onInstallFailed, onOffer, takeInstall } from './catchup.js';
 import type { ConfigurationEpoch, EpochEnd } from './configuration-epoch.js';
@@ -146,7 +146,7 @@ export class ReconfigurableReplica implements Schedulable {
   hasWork(): boolean {
     const { state } = this;
     const { phase } = state;
-    return phase.kind !== 'running' || hasWorkIn(phase.engine) || hasOwnWork(state) || state.underWay.length > 0;
+    return phase.kind !== 'running' || phase.engine.hasWork() || hasOwnWork(state) || state.underWay.length > 0;
   }
 
   /** Between two epochs a turn is always due, which never lasts long. */
@@ -155,7 +155,7 @@ export class ReconfigurableReplica implements Schedulable {
     const { phase, repeatAt, heardAt, options } = state;
     if (phase.kind !== 'running' || hasOwnWork(state)) return Number.NEGATIVE_INFINITY;
     const asksAt = Math.max(repeatAt, heardAt + options.electionTimeout);
-    return Math.min(nextDeadlineOf(phase.engine), asksAt);
+    return Math.min(phase.engine.nextDeadline(), asksAt);
   }
 
   /** See `Replica.isQuiet`. */
@@ -171,21 +171,6 @@ export class ReconfigurableReplica implements Schedulable {
     if (state.phase.kind === 'running') state.phase.engine.vouch?.(at);
   }
 
-  /** @deprecated Use `!hasWork()`. */
-  get atRest(): boolean {
-    return !this.hasWork();
-  }
-
-  /** @deprecated `nextDeadline()` returns -Infinity in this case. */
-  get restless(): boolean {
-    return this.nextDeadline() === Number.NEGATIVE_INFINITY;
-  }
-
-  /** @deprecated Use `nextDeadline()`. */
-  get dueAt(): Millis {
-    return this.nextDeadline();
-  }
-
   /** See `Replica.advance`. */
   advance(now: Millis): void {
     const { state } = this;
@@ -194,11 +179,6 @@ export class ReconfigurableReplica implements Schedulable {
     if (state.phase.kind === 'running') state.phase.engine.advance(now);
   }
 }
-
-// A user's own replica may have only the deprecated fields.
-const hasWorkIn = (replica: Replica<EngineMessage>): boolean => replica.hasWork?.() ?? !replica.atRest;
-const nextDeadlineOf = (replica: Replica<EngineMessage>): Millis =>
-  replica.nextDeadline?.() ?? (replica.restless ? Number.NEGATIVE_INFINITY : replica.dueAt);
 
 /** Whether a turn has something to do apart from the current epoch's replica. */
 const hasOwnWork = (state: ReconfigurableState): boolean =>

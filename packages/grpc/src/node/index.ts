@@ -6,6 +6,3 @@ export type { FramedServerOptions, KeepAlive, Listener, SecureSocket } from './o
 
 /** Creates a server for gRPC and HTTP. Nothing listens before `listen` is called. */
 export const createFramedServer = (options: FramedServerOptions): BoundGrpcServer => new NodeGrpcServer(options);
-
-/** @deprecated Use `createFramedServer`. */
-export const createHttp2Server = (options: FramedServerOptions): BoundGrpcServer => createFramedServer(options);

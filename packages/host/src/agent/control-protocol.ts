@@ -8,7 +8,7 @@
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
-import { type Coded, TEXTS } from '@reknit/base/codes';
+import type { Coded } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/recovery';
 
 export interface ToAgent {
@@ -23,9 +23,6 @@ export interface FromAgent extends Omit<ToAgent, 'command'>, Coded {
   readonly error?: string;
   readonly event?: EngineEvent;
 }
-
-/** @deprecated Compare the code in `AgentError.detail`. */
-export const STILL_STARTING: string = TEXTS['command.still-starting'];
 
 export type Role = 'agent' | 'client';
 

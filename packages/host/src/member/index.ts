@@ -9,7 +9,6 @@ export {
   type RestoreSource,
   restoreDataDirectory,
 } from '../restore/restore-member.js';
-export * from './deprecated.js';
 export { type ExitRecord, writeExitRecord } from './exit-journal.js';
 export type { Fault } from './faults/fault.js';
 export { disarmExits } from './faults/fault-switches.js';

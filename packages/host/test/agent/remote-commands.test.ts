@@ -10,7 +10,6 @@ import { PeerSessions } from '../../src/agent/gossip/peer-sessions.js';
 import { NAMES_MARK } from '../../src/agent/remote/channel.js';
 import { peerOver } from '../../src/agent/remote/run-on-host.js';
 import { commandServer } from '../../src/agent/remote/serve-commands.js';
-import { parseAgentConfig, runOnHost } from '../../src/index.js';
 
 const SCRIPT = `
 const { task } = require('node:worker_threads').workerData ?? {};
@@ -75,18 +74,6 @@ test('a command runs for the directory of the agent, and returns all its output 
   expect(JSON.parse(small.output.stdout)).toEqual([['restart', 'web', '--data=/data', '--host=b'], { by: 'me@a' }]);
   const large = call(address, ['logs', 'much']);
   expect([await large.code, large.output.stdout === `${'ä'.repeat(5e6)}\n`]).toEqual([7, true]);
-});
-
-test('the deprecated runOnHost runs a command with the secret of a configuration', async () => {
-  const dataDir = scratchDirectory();
-  const secretFile = join(dataDir, 'secret');
-  writeFileSync(secretFile, secret, { mode: 0o600 });
-  const node = { name: 'n1', command: 'node', args: [], clientUrl: 'http://127.0.0.1:1', dataDir: '/n1', logFile: '/n1.log' };
-  const config = parseAgentConfig(JSON.stringify({ dataDir, secretFile, nodes: [node] }));
-  const texts: string[] = [];
-  const command = { words: ['status'], origin: { by: 'me@a' }, onOutput: (_: string, text: string) => void texts.push(text) };
-  expect(await runOnHost(config, (await listen()).address, command)).toBe(7);
-  expect(texts.join('')).toContain('"status"');
 });
 
 test.each([[['run', '--', 'true']], [['restore']], [[]], [['status', 'a\0b']]])('%j is refused', async (words) => {

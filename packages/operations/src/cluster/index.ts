@@ -65,7 +65,6 @@ export { hasRunningPrograms } from './deployment/left-running.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './deployment/nearby-fleet.js';
 export { isOnlyRootWatching, isWatch, runningWatch, watchDirectory } from './deployment/running-watch.js';
 export { stopEvenIfMoved } from './deployment/stop-moved.js';
-export { withoutWrites } from './deprecated-writes.js';
 export { hostAddressesOf } from './fleet/fleet-host.js';
 export { planExec } from './orders/exec.js';
 export type { OrderKind } from './orders/orders.js';

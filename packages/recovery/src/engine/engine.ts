@@ -110,7 +110,7 @@ export class Engine {
             fleet: options.health?.fleet,
             shards: options.health?.shards?.store,
             hosts: () => this.evidence()?.hosts ?? [],
-            fencingWatchdog: options.fencingWatchdog ?? options.leash,
+            fencingWatchdog: options.fencingWatchdog,
           });
     this.#replication =
       options.replication && new Replication({ ...options.replication, host, executor, reporter, fleet: options.health?.fleet });

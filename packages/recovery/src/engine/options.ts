@@ -41,8 +41,6 @@ export interface EngineOptions {
   readonly hostName?: string;
   /** Ends what must not run twice, should this agent be unable to. */
   readonly fencingWatchdog?: FencingWatchdog;
-  /** @deprecated Use `fencingWatchdog`. */
-  readonly leash?: FencingWatchdog;
   /** The digests of declarations that this host's own supersede. It takes an instance whose last host had one of them. */
   readonly supersededDigests?: () => readonly string[];
   /** The latest rollout, whose changes the diagnosis suspects. */

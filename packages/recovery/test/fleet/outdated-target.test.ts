@@ -39,7 +39,14 @@ test.each([
 ])('after the loss of the first of %j the controller chooses %s', (allowed, expected) => {
   const place = { subject: 'web-1', hosts: allowed, moves: 'by itself', where: { kind: 'at', host: 'a', since: 0 } } as Place;
   const open = new Set(allowed.slice(1));
-  const moves = planMoves({ places: [place], held: open, open, epoch: 1, isUnfit: (each, to) => isUnfit(each, to, [], hosts) });
+  const moves = planMoves({
+    places: [place],
+    held: open,
+    open,
+    epoch: 1,
+    ageMs: () => 0,
+    isUnfit: (each, to) => isUnfit(each, to, [], hosts),
+  });
   expect(moves.map(({ to }) => to)).toEqual([expected]);
 });
 

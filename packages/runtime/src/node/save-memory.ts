@@ -7,8 +7,6 @@ import { clearInterval, setInterval } from 'node:timers';
  * version has recorded in the agent's configuration, so the member knows what it is whichever agent starts it.
  */
 export const PRIVATE_STORE_VARIABLE = 'REKNIT_SAVE_MEMORY';
-/** @deprecated Use `PRIVATE_STORE_VARIABLE`. */
-export const SAVE_MEMORY_VARIABLE: string = 'REKNIT_SAVE_MEMORY';
 
 const SMALL = '--semi-space-growth-factor=1 --optimize-for-size --no-sparkplug --no-maglev --no-turbofan';
 const FAST = '--semi-space-growth-factor=2 --no-optimize-for-size --sparkplug --turbofan';

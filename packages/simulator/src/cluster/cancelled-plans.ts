@@ -1,6 +1,6 @@
 // A change is either cancelled or carried out. No stop-sign may be decided for a plan that was reported as cancelled
 // (stop-signs, rule 7), whichever of the two comes first.
-import { decodeStage } from '@reknit/consensus';
+import { decodeConfigurationEpoch } from '@reknit/consensus';
 import type { LogEntry } from '@reknit/wal';
 
 export class CancelledPlans {
@@ -20,7 +20,7 @@ export class CancelledPlans {
   /** Call it for each entry that any member decides in any keyspace. */
   onDecided({ kind, payload }: LogEntry): void {
     if (kind !== 'stop-sign') return;
-    const { plan } = decodeStage(payload);
+    const { plan } = decodeConfigurationEpoch(payload);
     this.#stopped.add(plan);
     this.#compare(plan);
   }

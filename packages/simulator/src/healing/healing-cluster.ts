@@ -200,5 +200,5 @@ export class HealingCluster {
   }
 }
 
-const needsSampleServices = ({ sampleServices, company, faults }: HealingOptions): boolean =>
-  sampleServices ?? company ?? faults.some(({ kind }) => componentStruckBy(kind) !== undefined);
+const needsSampleServices = ({ sampleServices, faults }: HealingOptions): boolean =>
+  sampleServices ?? faults.some(({ kind }) => componentStruckBy(kind) !== undefined);

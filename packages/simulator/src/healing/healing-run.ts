@@ -72,7 +72,6 @@ class HealingRun {
       effects: this.#effects,
       incidents: [...incidents.values()],
       actions: actions.all,
-      deeds: actions.all,
       operations: history.operations.length,
       virtualMs: world.now,
       digest: world.traceDigest(),

@@ -20,8 +20,6 @@ export interface HealingOptions {
   readonly agents?: 'each' | 'one';
   /** Whether the first agent also supervises sample services. By default it does if one of the faults hits them. */
   readonly sampleServices?: boolean;
-  /** @deprecated Use `sampleServices`. */
-  readonly company?: boolean;
   /** The sample services are probed five times a second ('quick', the default here), or at reknit.yaml's default rate. */
   readonly probes?: 'quick' | 'default';
   /** Each fault is injected after the previous one was repaired. */
@@ -51,8 +49,6 @@ export interface HealingReport {
   readonly effects: number;
   readonly incidents: readonly Incident[];
   readonly actions: readonly AgentAction[];
-  /** @deprecated Use `actions`. */
-  readonly deeds: readonly AgentAction[];
   readonly operations: number;
   readonly virtualMs: Millis;
   readonly digest: string;

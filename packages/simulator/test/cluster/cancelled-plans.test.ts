@@ -1,4 +1,4 @@
-import { type Epoch, encodeStage, type NodeId } from '@reknit/consensus';
+import { type Epoch, encodeConfigurationEpoch, type NodeId } from '@reknit/consensus';
 import type { LogEntry } from '@reknit/wal';
 import { expect, it } from 'vitest';
 import { CancelledPlans } from '../../src/cluster/cancelled-plans.js';
@@ -8,7 +8,7 @@ const stopSign = (plan: string): LogEntry => ({
   index: 7,
   round: 1,
   kind: 'stop-sign',
-  payload: encodeStage({ ...stage, plan }),
+  payload: encodeConfigurationEpoch({ ...stage, plan }),
 });
 
 it('a plan that somebody was told is cancelled, and that ends a configuration epoch, is a violation, whichever comes first', () => {

@@ -268,16 +268,12 @@ export class Group implements Timed {
 
   // Time
 
-  /**
-   * The result is deprecated: ask `hasWork()`.
-   * @param own the member's own time, so that its stalls do not make the peers seem silent
-   */
-  tick(now: Millis, own: Millis): 'stirred' | 'at rest' {
+  /** @param own the member's own time, so that its stalls do not make the peers seem silent */
+  tick(now: Millis, own: Millis): void {
     this.#replica.step({ kind: 'tick', now: own });
     this.#writes.tick();
     this.upkeep(now);
     this.snapshots.tick(own);
-    return this.hasWork() ? 'stirred' : 'at rest';
   }
 
   /** The part of a tick that a sleeping shard gets too. */
@@ -309,11 +305,6 @@ export class Group implements Timed {
   nextDeadline(): Millis {
     const requests = Math.min(this.#writes.nextDeadline(), this.#reads.nextDeadline(), this.leases.nextDeadline());
     return Math.min(requests, this.#replica.nextDeadline());
-  }
-
-  /** @deprecated Use `nextDeadline()`. */
-  get dueAt(): Millis {
-    return this.nextDeadline();
   }
 
   /** Fails the requests that have waited too long. It uses own time, because an answer that came during a stall is still unread. */
@@ -477,9 +468,6 @@ export class Group implements Timed {
 
   /** Moves the log's base past an applied entry that was found damaged. */
   readonly dropLogThrough = (index: number): void => this.#machine.maintenance.dropLogThrough(index);
-
-  /** @deprecated Use `dropLogThrough`. */
-  readonly pass = (index: number): void => this.dropLogThrough(index);
 
   /** Flushes at once, if there is anything that may be flushed now. */
   flush(): void {

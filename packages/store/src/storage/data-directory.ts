@@ -190,11 +190,6 @@ export class DataDirectory {
     this.#write(TOMBSTONE, tombstone);
   }
 
-  /** @deprecated Use `writeTombstone`. */
-  entomb(tombstone: Tombstone): void {
-    this.writeTombstone(tombstone);
-  }
-
   /** After this no member starts in this directory until a person deletes the note. @param branch the one that has gone on without it */
   noteAbandoned(branch: string): void {
     this.#write(ABANDONED, { branch });

@@ -1,7 +1,7 @@
 // What the commands return. The schemas of `--json` are composed of the same parts.
 
 import type { ProcessComponent } from '@reknit/drivers';
-import type { Standing } from '@reknit/failure-detector';
+import type { SwimPeerStatus } from '@reknit/failure-detector';
 import type { Copies, CopyState, EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import * as v from 'valibot';
@@ -17,7 +17,7 @@ import { FACTS, INCIDENT, PROCESS } from './incident-schema.js';
 export interface OtherAgent {
   readonly name: string;
   readonly host: string;
-  readonly standing: Standing;
+  readonly standing: SwimPeerStatus;
 }
 
 export interface AgentStatus extends EngineStatus {

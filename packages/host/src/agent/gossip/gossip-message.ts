@@ -2,7 +2,7 @@
 // secret but may run another version.
 
 import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
-import type { Ballot, Peer, Rumor, SwimMessage } from '@reknit/failure-detector';
+import type { Peer, Rumor, SwimMessage, WitnessVote } from '@reknit/failure-detector';
 import * as v from 'valibot';
 import { ROSTER, ROSTER_STAMP, type Roster, type RosterStamp } from '../roster/roster.js';
 import { list, schemaOf, text, time } from './checks.js';
@@ -27,7 +27,7 @@ export interface Views {
   readonly echo: { readonly sentMs: number; readonly heldMs: number } | undefined;
   /** The subjects that the sender supervises. */
   readonly owns: readonly Owned[];
-  readonly reports: readonly { readonly subject: string; readonly vote: Ballot; readonly ageMs: number }[];
+  readonly reports: readonly { readonly subject: string; readonly vote: WitnessVote; readonly ageMs: number }[];
   /** Older versions neither write nor read it. `healthIn` checks it, so that a report of a later version does not end the session. */
   readonly health?: unknown;
   /** It is absent if the sender takes no roster, as an older version does. */

@@ -8,10 +8,10 @@
 import { type ClusterSecret, type Millis, ownValue, unreachable } from '@reknit/base';
 import {
   type CountedVote,
-  type MemberView,
   type Peer,
   Swim,
   type SwimChange,
+  type SwimPeerView,
   VoteBox,
   type VoteCount,
   type Witness,
@@ -137,7 +137,7 @@ export class Gossip implements FleetLink {
   }
 
   /** All other agents that it has ever met, except those of removed hosts. */
-  get members(): readonly MemberView[] {
+  get members(): readonly SwimPeerView[] {
     const roster = this.#options.roster?.current;
     return this.#swim.members.filter(({ host, address }) => removalOf(roster, { name: host, address }) === undefined);
   }
@@ -218,8 +218,8 @@ export class Gossip implements FleetLink {
   }
 
   /** An address has one agent, even if its name changed with a restart: the living one, or else the one met last. */
-  #byAddress(): ReadonlyMap<string, MemberView> {
-    const found = new Map<string, MemberView>();
+  #byAddress(): ReadonlyMap<string, SwimPeerView> {
+    const found = new Map<string, SwimPeerView>();
     for (const member of this.members) {
       const before = found.get(member.address);
       if (before === undefined || isPresent(member) || !isPresent(before)) found.set(member.address, member);
@@ -356,4 +356,4 @@ export class Gossip implements FleetLink {
   }
 }
 
-const isPresent = ({ standing }: MemberView): boolean => standing === 'alive' || standing === 'suspect';
+const isPresent = ({ standing }: SwimPeerView): boolean => standing === 'alive' || standing === 'suspect';

@@ -95,11 +95,6 @@ export class HostHold {
     return this.#after(WATCHDOG_KILLS_AT);
   }
 
-  /** @deprecated Use `watchdogFencesAt`. */
-  get leashEndsAt(): Millis {
-    return this.watchdogFencesAt;
-  }
-
   get isValid(): boolean {
     return this.#options.clock.now() < this.endsAt;
   }

@@ -23,9 +23,7 @@ export interface MovesQuestion {
   /** The current controller epoch. */
   readonly epoch: number;
   /** Returns how long the controller has seen this record unchanged, by its monotonic clock. */
-  readonly ageMs?: (place: Place) => Millis;
-  /** @deprecated Give `ageMs`. Without it this wall-clock time is compared with times that other hosts wrote. */
-  readonly at?: number;
+  readonly ageMs: (place: Place) => Millis;
   /** The restraints of all hosts, including lost ones. The default is none. */
   readonly restraints?: readonly HostRestraint[];
   /** The declarations of the hosts that state one. By default none does. */
@@ -115,11 +113,11 @@ function hostsFor(
 /** Returns undefined if it is where it should be, is on its way, or must not be moved. */
 function hostToLeave(
   place: Place,
-  { held, open, epoch, at = 0, ageMs, restraints = [], missingMs = () => Number.POSITIVE_INFINITY }: MovesQuestion,
+  { held, open, epoch, ageMs, restraints = [], missingMs = () => Number.POSITIVE_INFINITY }: MovesQuestion,
 ): string | undefined {
   if (whyNotLeave(place, restraints).length > 0) return undefined;
   const { where, hosts, refused = [], moveAfterMs = 0 } = place;
-  const age = ageMs?.(place) ?? at - (where.kind === 'ordered' ? where.expiresAt - ORDER_MS : where.since);
+  const age = ageMs(place);
   switch (where.kind) {
     case 'given-up': {
       const isAskedAgain = hosts.some((host) => open.has(host) && !refused.includes(host));

@@ -1,7 +1,7 @@
 // The part of a run that concerns sharded keyspaces. The usual clients then use a keyspace of one shard, so that all checkers cover
 // relays and moves. Further register clients use a keyspace of several shards, whose history is judged shard by shard.
 import { fromBinaryString, type Millis } from '@reknit/base';
-import { type ConfigurationEpoch, decodeStage } from '@reknit/consensus';
+import { type ConfigurationEpoch, decodeConfigurationEpoch } from '@reknit/consensus';
 import { shardOf } from '@reknit/hashring';
 import { Envelope, type GroupName } from '@reknit/store';
 import type { LogEntry } from '@reknit/wal';
@@ -120,7 +120,7 @@ export class ShardedRun {
     if (!group.includes('/') || entry.index !== (this.#taken.get(group) ?? 0) + 1) return;
     this.#taken.set(group, entry.index);
     this.#decided.get(group)?.take(entry, world.now);
-    if (entry.kind === 'stop-sign') this.#onStopSign(group, decodeStage(entry.payload));
+    if (entry.kind === 'stop-sign') this.#onStopSign(group, decodeConfigurationEpoch(entry.payload));
     if (entry.kind !== 'normal') return;
     const { origin, sequence } = this.#envelope.open(entry.payload);
     const mark = `${group} ${origin} ${sequence}`;

@@ -108,16 +108,6 @@ export class GroupLeases implements Schedulable {
     return this.#questions.isEmpty && !this.#witnesses.isSurveying && this.#lessor.isIdleFor(span, this.#host.now());
   }
 
-  /** @deprecated Use `hasWork()`. */
-  get waiting(): boolean {
-    return this.hasWork();
-  }
-
-  /** @deprecated Use `nextDeadline()`. */
-  get restless(): boolean {
-    return this.nextDeadline() !== Number.POSITIVE_INFINITY;
-  }
-
   /** Call this before the reads of the same turn are sent. */
   dispatch(): void {
     const { leader } = this.#host.status();

@@ -81,7 +81,7 @@ it.each(['recovered', 'deleted'])('a successor waits for a lost shard until it i
   untilReady(cluster, successor);
 });
 
-it('a member that is only added is ready before it has its share, unlike one of  member replace', () => {
+it('a member that is only added is ready before it has its share, unlike one of  member swap', () => {
   const cluster = new ShardedCluster(3).create(2);
   cluster.must('Hold', { held: true });
   const added = cluster.newcomer('n4', JOIN).start();
