@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
 import { call, connect, eventually, type Instance, PASSWORDS, useServers } from '../support/postgres-servers.js';
+import { slowEventLoop } from '../support/slow-event-loop.js';
 
 const servers = await useServers();
 const [a, b, c] = servers.instances;
@@ -77,6 +78,16 @@ test('a replica is not synchronous while the sender of another could release com
     expect((await a.observe()).synchronous).toEqual([]);
   });
   await a.reaches({ synchronous: ['db-2'] });
+});
+
+test('a starved agent finds the synchronous replica of a primary with a slow disk', async () => {
+  await a.sql('alter database postgres set commit_siblings = 0; alter database postgres set commit_delay = 50000');
+  a.reopen();
+  {
+    using _ = slowEventLoop(120);
+    await a.reaches({ synchronous: ['db-2'] });
+  }
+  await a.sql('alter database postgres reset all');
 });
 
 test('commits wait for a detached synchronous replica, and the driver does not', async () => {

@@ -2,6 +2,7 @@
 //
 // A reload reaches each process at another time. Commits wait only once the checkpointer has loaded the names, and a WAL sender
 // releases commits by the names that it has loaded. The first shows in a commit that waits, the second in the senders' priorities.
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
 import type { Call, ReplicaSet } from '@reknit/recovery';
 import { cleanAlterSystem, NOBODY, parseStandbyNames, standbyNames, writeSynchronous } from './configuration.js';
@@ -10,17 +11,32 @@ import { slotOf } from './names.js';
 import { type Session, until } from './session.js';
 import type { Site } from './site.js';
 
-const PROOF_MS: Millis = 250;
+/** One attempt at the proof lasts this long. On a slow disk, a commit begins to wait only after most of its time. */
+const PROOF_MS: Millis = 2000;
+/** An observation waits this long for the proof. A later one finds its result. */
+const OBSERVATION_WAITS_MS: Millis = 250;
 
 /** It writes WAL and so must wait like any commit, but it changes no data. */
 const EMPTY_COMMIT = "set synchronous_commit = on; select pg_logical_emit_message(true, 'reknit', '')";
 const WAITING = "select pid from pg_stat_get_activity(null) where wait_event = 'SyncRep'";
 
+/** The server takes the samples, one each millisecond. A busy agent would take few, and each at the same point of a commit. */
+const sampling = (pid: number): string => `select wait_event = 'SyncRep' as "isWaiting"
+  from (select pg_sleep(0.0005), (pg_stat_get_activity(${pid})).wait_event from generate_series(1, ${PROOF_MS})) samples
+  where wait_event = 'SyncRep' or clock_timestamp() > statement_timestamp() + '${PROOF_MS} ms' limit 1`;
+
+interface Proof {
+  /** The start of the postmaster and the names. */
+  readonly key: string;
+  /** A commit was seen waiting. */
+  isProven: boolean;
+  attempt?: Promise<void> | undefined;
+}
+
 export class SynchronousSet {
   readonly #site: Site;
   readonly #server: LocalServer;
-  /** The start of the postmaster and the names with which a commit was seen waiting. */
-  #proven: string | undefined;
+  #proof: Proof | undefined;
 
   constructor(site: Site, server: LocalServer) {
     this.#site = site;
@@ -35,7 +51,7 @@ export class SynchronousSet {
     const names = [...wanted.filter((name) => !kept.includes(name)), ...kept];
     writeSynchronous(this.#site.layout, names);
     if (current === standbyNames(names)) return;
-    this.#proven = undefined;
+    this.#proof = undefined;
     cleanAlterSystem(this.#site);
     await this.#server.reload(call);
     if (current === undefined) return;
@@ -48,27 +64,32 @@ export class SynchronousSet {
   async inForce(status: Status, call: Call): Promise<readonly string[]> {
     const names = parseStandbyNames(status.standbyNames);
     const key = `${status.started} ${status.standbyNames}`;
-    if (this.#proven !== key) this.#proven = undefined;
+    if (this.#proof?.key !== key) this.#proof = undefined;
     if (names.length === 0 || names.includes(NOBODY)) return [];
     if (status.senders.some(({ name, priority }) => priority !== 0 && priority !== names.indexOf(name) + 1)) return [];
-    if (this.#proven === undefined && (await this.#seesWaitingCommit(call))) this.#proven = key;
-    return this.#proven === undefined ? [] : names;
+    const proof = (this.#proof ??= { key, isProven: false });
+    if (proof.isProven) return names;
+    proof.attempt ??= this.#seesWaitingCommit(call)
+      .then((isSeen) => void (proof.isProven = isSeen))
+      .finally(() => (proof.attempt = undefined));
+    await Promise.race([proof.attempt, sleep(OBSERVATION_WAITS_MS)]);
+    return proof.isProven ? names : [];
   }
 
-  /** A second session commits again and again, and the agent does not wait for it. */
+  /** One session commits again and again, and another watches it. Neither holds up the agent's kept session. */
   async #seesWaitingCommit(call: Call): Promise<boolean> {
-    const isWaiting = async (): Promise<boolean> => (await this.#server.query(WAITING, call)).length > 0;
-    if (await isWaiting()) return true;
-    const session = await this.#server.open({ signal: call.signal, withinMs: ANSWER_MS });
-    const proof = new AbortController();
-    this.#commitUntil(proof.signal, session).catch(() => undefined);
-    try {
-      const deadline = performance.now() + PROOF_MS;
-      while (performance.now() < deadline) if (await isWaiting()) return true;
-      return false;
-    } finally {
-      proof.abort();
-    }
+    if ((await this.#server.query(WAITING, call)).length > 0) return true;
+    const limit = { signal: call.signal, withinMs: ANSWER_MS };
+    using sessions = new DisposableStack();
+    const sampler = sessions.adopt(await this.#server.open(limit), (session) => session.close());
+    const committer = await this.#server.open(limit);
+    const commits = sessions.adopt(new AbortController(), (each) => each.abort());
+    this.#commitUntil(commits.signal, committer).catch(() => undefined);
+    const [found] = await sampler.query<{ isWaiting: boolean | null }>(sampling(committer.pid), {
+      ...limit,
+      withinMs: PROOF_MS + ANSWER_MS,
+    });
+    return found?.isWaiting === true;
   }
 
   async #commitUntil(over: AbortSignal, session: Session): Promise<void> {

@@ -1,0 +1,12 @@
+// Stands for an overloaded machine, on which a process waits long for each of its turns. It uses no processor time.
+
+/** Each turn of this process's event loop takes this long, until the result is disposed. */
+export function slowEventLoop(turnMs: number): Disposable {
+  const never = new Int32Array(new SharedArrayBuffer(4));
+  const stall = (): void => {
+    Atomics.wait(never, 0, 0, turnMs);
+    next = setImmediate(stall);
+  };
+  let next = setImmediate(stall);
+  return { [Symbol.dispose]: () => clearImmediate(next) };
+}
