@@ -14,6 +14,7 @@ import {
   replicated,
   startByHand,
 } from '../support/redis-instances.js';
+import { slowEventLoop } from '../support/slow-event-loop.js';
 
 const VOLATILE = { appendonly: 'no', save: '' };
 const isRoot = process.getuid?.() === 0;
@@ -117,6 +118,13 @@ describe('roles', () => {
     await a.send('CONFIG', 'SET', 'maxclients', '1');
     expect(await probe(a)).toMatchObject({ ok: true });
     expect(await a.observe()).toMatchObject({ role: 'replica' });
+  });
+
+  test('an overloaded agent does not blame the server for its own slowness', async () => {
+    const [a] = await redisInstances();
+    await a.found();
+    using _ = slowEventLoop(300);
+    expect(await a.observe()).toMatchObject({ role: 'primary' });
   });
 
   test('a call that was cancelled changes nothing when the server answers later', async () => {

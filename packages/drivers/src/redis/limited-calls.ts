@@ -1,6 +1,7 @@
 // Gives each call of the driver a time limit, after which it changes nothing more.
 import type { Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
+import type { Timer } from '@reknit/runtime';
 import { answerTimeout } from '../answer-timeout.js';
 import type { Command, Connection } from './connection.js';
 import type { SlowLog } from './slow-log.js';
@@ -9,6 +10,26 @@ import type { SlowLog } from './slow-log.js';
 export interface Changes {
   send(...commands: readonly Command[]): Promise<unknown>;
   write(action: () => Promise<void>): Promise<void>;
+}
+
+/** A turn of the event loop counts for at most this much of a time limit. */
+const TURN_MS: Millis = 25;
+
+/**
+ * A call takes a turn of the event loop for each access to a file: an observation about 15, and the preparation of a start some
+ * hundred. On an overloaded machine each turn is slow, which says nothing about the server or its disk. So only one stall that
+ * lasts the whole limit counts in full.
+ */
+function timeoutInTurns(limitMs: Millis, callback: () => void): Timer {
+  let turn: Timer;
+  const wait = (leftMs: Millis): void => {
+    const began = performance.now();
+    turn = answerTimeout(TURN_MS, () =>
+      leftMs > TURN_MS && performance.now() - began < limitMs ? wait(leftMs - TURN_MS) : callback(),
+    );
+  };
+  wait(limitMs);
+  return { cancel: () => turn.cancel() };
 }
 
 export class LimitedCalls {
@@ -44,7 +65,7 @@ export class LimitedCalls {
       const cancel = (): void => end(`the call to ${subject} was cancelled`);
       if (signal.aborted) return cancel();
       signal.addEventListener('abort', cancel);
-      const timer = answerTimeout(limitMs, () =>
+      const timer = timeoutInTurns(limitMs, () =>
         end(`${subject} did not answer within ${limitMs} ms${this.#slowLog.explainSilence()}`),
       );
       this.#writing
