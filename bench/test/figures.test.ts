@@ -1,11 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseCpuSeconds, parseStolenSeconds, parseWaitedSeconds } from '../src/cluster/proc.js';
+import { parseCpuSeconds } from '../src/cluster/proc.js';
 import { Histogram } from '../src/load/histogram.js';
 import { keyAt } from '../src/load/requests.js';
-import { packageOf, selfTimes } from '../src/profile.js';
 import { median, percentile, ratioOf } from '../src/report/statistics.js';
-import { parseRate } from '../src/suites/h2load.js';
 import { type Evidence, faultOf } from '../src/suites/verify.js';
 
 const exact = (values: readonly number[], share: number): number =>
@@ -70,31 +68,4 @@ describe('a run counts only when the store shows it', () => {
 
 test('the processor time of a process whose name holds blanks and parentheses', () => {
   expect(parseCpuSeconds('7 (a) b (c)) S 1 7 7 0 -1 4194560 1 2 3 4 250 50 9 9 20 0')).toBe(3);
-});
-
-test('how long a thread waited for a processor', () => {
-  expect(parseWaitedSeconds('8123456789 1500000000 4242\n')).toBe(1.5);
-});
-
-test('how long the host of a virtual machine kept its processors', () => {
-  expect(parseStolenSeconds('cpu  232684 0 27617 52016 1549 0 4306 250 0 0\ncpu0 1 2 3 4 5 6 7 8 9 10\n')).toBe(2.5);
-});
-
-test('the rate that h2load prints', () => {
-  expect(parseRate('starting\n\nfinished in 5.23s, 19120.50 req/s, 1.2MB/s\nrequests: 1')).toBe(19_120.5);
-  expect(() => parseRate('could not connect')).toThrow('did not finish');
-});
-
-test('a profile is summed by node and package', () => {
-  expect(selfTimes({ nodes: [], samples: [1, 2, 1], timeDeltas: [10, 20, 30] })).toEqual(
-    new Map([
-      [1, 40],
-      [2, 20],
-    ]),
-  );
-  const at = (url: string, functionName = 'f'): string => packageOf({ id: 1, callFrame: { url, functionName, lineNumber: 0 } });
-  expect(at('file:///x/packages/wal/dist/log.js')).toBe('wal');
-  expect(at('file:///x/node_modules/lmdb/index.js')).toBe('lmdb');
-  expect(at('node:net')).toBe('node');
-  expect(at('', '(garbage collector)')).toBe('(garbage collector)');
 });

@@ -10,7 +10,6 @@ afterEach(() => server.close());
 
 const YES = Uint8Array.of(0x0a, 0);
 const job = (more: Partial<UnaryJob> = {}): UnaryJob => ({
-  dialect: 'etcd',
   kind: 'put',
   ports: [server.port],
   connections: 2,

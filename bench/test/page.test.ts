@@ -6,14 +6,17 @@ import { PAGE, renderPage } from '../src/report/page.js';
 import { publishedResults, withRun } from '../src/report/published.js';
 import type { Result } from '../src/report/results.js';
 
-test('docs/bench.md holds no figure but those of the published results (npm run bench:docs)', () => {
+test('docs/bench.md holds no figure but those of the published results (npm run bench -- report --docs)', () => {
   expect(readFileSync(PAGE, 'utf8')).toBe(renderPage(publishedResults()));
 });
 
-test.each(READMES.map((file) => [basename(file), file]))('%s quotes the published results (npm run bench:docs)', (_, file) => {
-  const text = readFileSync(file, 'utf8');
-  expect(text).toBe(withHeadlines(text, headlinesOf(publishedResults())));
-});
+test.each(READMES.map((file) => [basename(file), file]))(
+  '%s quotes the published results (npm run bench -- report --docs)',
+  (_, file) => {
+    const text = readFileSync(file, 'utf8');
+    expect(text).toBe(withHeadlines(text, headlinesOf(publishedResults())));
+  },
+);
 
 test('each figure that the README quotes rests on at least three rounds', () => {
   expect(headlinesOf(publishedResults()).filter(({ rounds }) => rounds < 3)).toEqual([]);

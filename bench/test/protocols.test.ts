@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { readCommand } from '../src/options.js';
 import { compareOutages, compareRates, protocolsPart } from '../src/report/protocols.js';
 
 const puts = (system: string, ...values: number[]) => ({ system, values: new Map(values.entries()) });
@@ -30,16 +29,4 @@ test('one protocol alone, or one without a figure, is compared with nothing', ()
   expect(compareRates('put', [puts('reknit', 1), puts('etcd', 2)])).toBeUndefined();
   expect(compareOutages('idle', [puts('reknit', 1), puts('reknit-zab')])).toBeUndefined();
   expect(protocolsPart([undefined])).toEqual([]);
-});
-
-test('protocols are chosen by name', () => {
-  const reknitOf = (...words: string[]): unknown => {
-    const command = readCommand(['put', ...words]);
-    return command.kind === 'measure' ? command.options.reknit : undefined;
-  };
-  expect(reknitOf()).toEqual(['reknit']);
-  expect(reknitOf('--protocol', 'all')).toEqual(['reknit', 'reknit-paxos', 'reknit-zab']);
-  expect(reknitOf('--protocol', 'zab,raft')).toEqual(['reknit-zab', 'reknit']);
-  expect(reknitOf('--peers-only')).toEqual([]);
-  expect(() => reknitOf('--protocol', 'pbft')).toThrow(/pbft is none of raft, paxos, zab/);
 });

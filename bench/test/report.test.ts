@@ -1,15 +1,6 @@
 import { expect, test } from 'vitest';
-import { readCommand } from '../src/options.js';
 import { renderPage, renderResult } from '../src/report/page.js';
-import {
-  KINDS,
-  type KillResult,
-  type LeaseSample,
-  type LoopResult,
-  type Sample,
-  type ThroughputResult,
-  type WatchSample,
-} from '../src/report/results.js';
+import type { KillResult, Sample, ThroughputResult, WatchSample } from '../src/report/results.js';
 
 const run = {
   startedAt: '2026-01-01T00:00:00.000Z',
@@ -69,32 +60,6 @@ const kill: KillResult = {
   background: [{ system: 'reknit', perSecond: 5000, accepted: 10, refused: 2, skipped: 1 }],
 };
 
-const figures = (max: number, late: number): LoopResult['phases'][number]['members'][number] => ({
-  pings: 100,
-  latency: { p50: 100, p90: 200, p99: 300, p999: max, max },
-  late,
-});
-
-const loop: LoopResult = {
-  kind: 'loop',
-  ...run,
-  keys: 1_000_000,
-  phases: [
-    {
-      system: 'reknit',
-      name: 'compact',
-      seconds: 2,
-      waitedShare: 0.25,
-      stolenShare: 0.0123,
-      members: [figures(5000, 0), figures(120_000, 3), figures(9000, 1)],
-      ownLateness: { p50: 1, p90: 2, p99: 3, p999: 4, max: 4000 },
-      leader: 2,
-      termsPassed: 1,
-      fault: undefined,
-    },
-  ],
-};
-
 const cellsOf = (text: string, label: string): readonly string[] =>
   text
     .split('\n')
@@ -137,11 +102,6 @@ test('a kill without an answer is shown, and an empty series has no figures', ()
   expect(cellsOf(histogram, 'reknit, half load')).toEqual(['1', '', '2', '', '', '', '', '', '', '']);
 });
 
-test('pings: the leader, the worst follower, and all that were late', () => {
-  const cells = cellsOf(renderResult(loop), 'reknit: compact');
-  expect(cells).toEqual(['2.00', '9.00', '9.00', '120', '120', '4', '300', '25', '1.2', '4.00', '1']);
-});
-
 const watched = (
   system: WatchSample['system'],
   perSecond: number,
@@ -177,22 +137,6 @@ test('watches: floods by their rate, steady rates by their latency; what lost an
   expect(cellsOf(text, '1,000 watchers, all puts that are accepted: etcd')[3]).toBe('× 0.90 (0.90–0.90)');
   expect(cellsOf(text, '1,000 watchers, 10 puts/s: etcd')).toEqual(['2.00', '4.00', '6.00', '× 1.50 (1.50–1.50)', '1']);
   expect(text).toContain('reknit, round 2, 1,000 watchers, all puts that are accepted: 9 of 10 events were delivered');
-});
-
-test('leases: the processor time of all members, and its ratio', () => {
-  const sample = (system: LeaseSample['system'], cpu: number): LeaseSample => ({
-    system,
-    round: 1,
-    leases: 10_000,
-    renewalsPerSecond: 1000,
-    cpuIdle: 0.02,
-    cpu,
-    latency: { p50: 1000, p90: 1000, p99: 2000, p999: 3000, max: 4000 },
-    fault: undefined,
-  });
-  const text = renderResult({ kind: 'lease', ...run, samples: [sample('reknit', 0.3), sample('etcd', 0.2)] });
-  expect(cellsOf(text, '10,000 leases kept alive: reknit').slice(0, 3)).toEqual(['1,000', '30.0', '2.0']);
-  expect(cellsOf(text, '10,000 leases kept alive: etcd')[5]).toBe('× 1.50 (1.50–1.50)');
 });
 
 test('at rest: the middle member, the busiest one, and the agent’s share for each', () => {
@@ -251,15 +195,4 @@ test('the page compares the tuned systems with each other, and names each versio
   expect(page).toContain('1 round of Reknit 0.1.0 (abc) beside etcd 3.4.23, on');
   expect(cellsOf(page, 'idle')).toEqual(['300', '100', '1,200', '200', '0.25', '0.50']);
   expect(cellsOf(page, 'false elections in 20 s of full load')).toEqual(['0.0', '0.0', '0.0', '2.0', '', '0.00']);
-});
-
-test('the command line: suites, peers and what cannot be understood', () => {
-  expect(readCommand([])).toMatchObject({ kind: 'measure', options: { suites: KINDS.slice(0, -1), peers: undefined } });
-  expect(readCommand(['kill', '--rounds', '3', '--peers=none', '--load=idle'])).toMatchObject({
-    options: { suites: ['kill'], rounds: 3, peers: [], loads: ['idle'] },
-  });
-  expect(readCommand(['report', 'a.json', '--docs'])).toEqual({ kind: 'report', files: ['a.json'], docs: true });
-  expect(() => readCommand(['push'])).toThrow('push is none of put, open');
-  expect(() => readCommand(['put', '--peers', 'consul'])).toThrow('consul is none of etcd');
-  expect(() => readCommand(['put', '--rounds', '0'])).toThrow('above 0');
 });

@@ -18,18 +18,16 @@ function framed(stream: number, bytes: Uint8Array, size: number): Uint8Array {
   return Buffer.concat(frames);
 }
 
-function open(): { streams: Streams; messages: (readonly [number, string])[]; ended: number[]; pongs: number[] } {
+function open(): { streams: Streams; messages: (readonly [number, string])[]; ended: number[] } {
   const messages: (readonly [number, string])[] = [];
   const ended: number[] = [];
-  const pongs: number[] = [];
   const streams = new Streams('127.0.0.1:1', {
     message: (stream, view) => messages.push([stream, Buffer.from(view).toString('hex')]),
     ended: (stream) => ended.push(stream),
-    pong: (sequence) => pongs.push(sequence),
   });
   streams.receive(settings);
   streams.takeOutput();
-  return { streams, messages, ended, pongs };
+  return { streams, messages, ended };
 }
 
 test('messages come out whole and in order, however they are cut into frames and reads', async () => {
@@ -54,15 +52,6 @@ test('the end of a stream is told once, with trailers or a reset, and its later 
   streams.receive(frame(FrameType.reset, 0, first, new Uint8Array(4)));
   streams.receive(framed(first, grpc(Uint8Array.of(1)), 100));
   expect({ ended, messages }).toEqual({ ended: [first, second], messages: [] });
-});
-
-test('a ping carries its sequence, and the answer brings it back', () => {
-  const { streams, pongs } = open();
-  streams.ping(77);
-  const ping = streams.takeOutput()!;
-  expect(ping[3]).toBe(FrameType.ping);
-  streams.receive(frame(FrameType.ping, Flag.ack, 0, ping.subarray(FRAME_HEADER_BYTES)));
-  expect(pongs).toEqual([77]);
 });
 
 test('what the connection has no window for waits, and leaves in order when the server gives more', () => {

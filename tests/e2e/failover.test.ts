@@ -1,4 +1,4 @@
-// A few rounds of `npm run soak:failover`, on sites that run side by side.
+// A few rounds of `npm run soak -- failover`, on sites that run side by side.
 import { afterAll, beforeAll, test } from 'vitest';
 import { Sites } from '../../scripts/failover-sites.mjs';
 import type { Report } from '../failover/round.js';

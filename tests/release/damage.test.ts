@@ -1,4 +1,4 @@
-// Damage to the files of real members under an agent, and a short run of `npm run soak:damage`.
+// Damage to the files of real members under an agent, and a short run of `npm run soak -- damage`.
 import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@reknit/client';
@@ -74,8 +74,8 @@ test.each(KEYSPACES)('a single member whose state of %s is cut while it runs reb
 });
 
 test('no damage to a file of a stopped member loses or changes a key in silence', async () => {
-  const script = fileURLToPath(new URL('../../scripts/soak-damage.mjs', import.meta.url));
-  const ended = await bench.startScript(script, '--rounds', '5').ended();
+  const script = fileURLToPath(new URL('../../scripts/runner.mjs', import.meta.url));
+  const ended = await bench.startScript(script, 'soak', 'damage', '--seed', '1', '--rounds', '5').ended();
   expect(ended, ended.output + ended.errors).toMatchObject({ code: 0 });
   expect(ended.output).toContain('55 damages');
 });

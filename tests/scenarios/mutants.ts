@@ -1,4 +1,4 @@
-// Runs scripts/mutation-tests.mjs as a test, so that the mutants are weighed, drawn and recorded like any other file.
+// Runs scripts/mutation-tests.mjs as a test.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

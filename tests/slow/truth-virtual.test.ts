@@ -1,4 +1,4 @@
-// The truth checker in virtual time. `npm run soak:truth` runs many more seeds.
+// The truth checker in virtual time. `npm run soak -- truth` runs many more seeds.
 import { stopInstances } from '@reknit/operations/stop-start';
 import { expect, test } from 'vitest';
 import { expectVerdict } from '../truth/expect.js';

@@ -1,4 +1,4 @@
-// What scripts/soak-truth.mjs needs besides a world.
+// What scripts/soaks/truth.mjs needs besides a world.
 
 export { describeCoverage, describeDeployment } from './coverage.js';
 export { judge, transcriptOf } from './judge.js';

@@ -11,14 +11,25 @@ echo '127.0.0.1 localhost' > hosts; printf '%s: files\\n' passwd group hosts > n
 for file in hosts nsswitch.conf; do mount --bind $file /etc/$file; done
 "$@"; exit`;
 
-/** Runs this script with `--inside DIRECTORY`. Returns what it gives to `finishInside`, or undefined if it fails. */
-export async function runIsolated<Result>(
-  words: readonly string[],
-  { keep }: { readonly keep?: boolean },
-): Promise<Result | undefined> {
+/** scripts/runner/scoring-options.mjs describes them. */
+export interface ScoringOptions {
+  readonly verbose: boolean;
+  readonly blind: boolean;
+  readonly json?: string;
+  readonly keep: boolean;
+  readonly record: boolean;
+  readonly batch: number;
+  readonly jobs: number;
+  /** It is set in the process that `runIsolated` starts. */
+  readonly inside?: string;
+}
+
+/** Runs this benchmark with `--inside DIRECTORY`. Returns what it gives to `finishInside`, or undefined if it fails. */
+export async function runIsolated<Result>(words: readonly string[], { keep }: ScoringOptions): Promise<Result | undefined> {
   const cwd = mkdtempSync(join(tmpdir(), 'reknit-causes-'));
   chmodSync(cwd, 0o755);
-  const self = [...process.argv.slice(0, 2), '--inside', cwd, ...words];
+  // The first four are Node.js, the runner, `bench` and the benchmark's name.
+  const self = [...process.argv.slice(0, 4), '--inside', cwd, ...words];
   const args = ['--net', '--ipc', '--pid', '--mount-proc', '--kill-child', 'sh', '-ec', ISOLATION, 'sh', ...self];
   const [status] = await once(spawn('unshare', args, { cwd, stdio: 'inherit' }), 'exit');
   const result = status === 0 ? JSON.parse(readFileSync(join(cwd, 'outcomes.json'), 'utf8')) : undefined;
@@ -33,7 +44,6 @@ export async function forEachBatch<Batch>(
   jobs: number,
   run: (batch: Batch) => Promise<void>,
 ): Promise<void> {
-  if (!(Number.isInteger(jobs) && jobs >= 1)) throw new Error('--jobs takes a whole number from 1');
   const waiting = batches.values();
   const work = async (): Promise<void> => {
     for (const batch of waiting) await run(batch);

@@ -25,3 +25,9 @@ export function reportScore(verdicts: readonly Verdict[], file: string | undefin
   if (file !== undefined) writeFileSync(file, JSON.stringify(score));
   return `faults named: ${score.faults.join(' of ')}; decoys seen through: ${score.decoys.join(' of ')}; falsely confirmed: ${score.falselyConfirmed}; misleading: ${score.misleading}; telling less than the log: ${score.tellingLess}`;
 }
+
+const NAMED_SHARE_MIN = 0.8;
+
+export const isGoodEnough = (verdicts: readonly Verdict[]): boolean =>
+  !verdicts.some(({ misleads, omissions }) => misleads || omissions.length > 0) &&
+  verdicts.filter(({ isNamed }) => isNamed).length >= NAMED_SHARE_MIN * verdicts.length;

@@ -2,10 +2,8 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Member, Members } from '@reknit/drill/kit';
-import { ZooKeeperControl } from '../zookeeper/control.js';
-import { Control } from './control.js';
-import type { MemberControl, MemberStatus } from './member-control.js';
-import { cpuSeconds, residentMegabytes, waitedSeconds } from './proc.js';
+import { Control, type MemberStatus } from './control.js';
+import { cpuSeconds, residentMegabytes } from './proc.js';
 import type { System } from './systems.js';
 
 const MEMBERS = 3;
@@ -50,9 +48,7 @@ export class Cluster {
   /** Creates the directory without starting a member. */
   static async prepare(system: System, directory: string, members: number): Promise<Cluster> {
     rmSync(directory, { recursive: true, force: true });
-    const cluster = new Cluster(system, await Members.plan(members, { command: [system.file], directory }));
-    for (const member of cluster.members) system.prepare(member, cluster.members);
-    return cluster;
+    return new Cluster(system, await Members.plan(members, { command: [system.file], directory }));
   }
 
   /** Returns a further member, which the caller must add to the running cluster and start. */
@@ -114,9 +110,8 @@ export class Cluster {
     return this.with(member, (control) => control.status());
   }
 
-  async with<T>(member: Member, ask: (control: MemberControl) => Promise<T>): Promise<T> {
-    const { clientPort } = member;
-    const control = this.system.dialect === 'zookeeper' ? new ZooKeeperControl(clientPort) : new Control(clientPort);
+  async with<T>(member: Member, ask: (control: Control) => Promise<T>): Promise<T> {
+    const control = new Control(member.clientPort);
     try {
       return await ask(control);
     } finally {
@@ -130,11 +125,6 @@ export class Cluster {
       cpuSeconds: pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0),
       residentMegabytes: pids.reduce((sum, pid) => sum + residentMegabytes(pid), 0),
     };
-  }
-
-  /** Returns the time that each member's main thread has waited for a processor so far. */
-  waitedSeconds(): readonly number[] {
-    return this.members.map(({ isRunning, child }) => (isRunning ? waitedSeconds(child!.pid!) : 0));
   }
 
   async #agreedLeader(): Promise<Member | undefined> {
@@ -168,4 +158,4 @@ export class Cluster {
 }
 
 const isFollowing = (status: MemberStatus, leader: MemberStatus): boolean =>
-  status.leader === 'untold' || (status.leader === leader.memberId && status.term === leader.term);
+  status.leader === leader.memberId && status.term === leader.term;

@@ -2,7 +2,6 @@
 // text.
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
-import type { MemberControl, MemberStatus } from './member-control.js';
 import { bytesField, bytesIn, countField, decodeFields, type Fields, numberIn } from './protobuf.js';
 
 const DEADLINE_MS = 5000;
@@ -11,8 +10,16 @@ const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te
 const SNAPSHOT_WINDOW_BYTES = 4 * 1024 * 1024;
 const NO_MESSAGE = new Uint8Array(0);
 
+export interface MemberStatus {
+  readonly memberId: bigint;
+  /** It is 0 if the member knows of no leader. */
+  readonly leader: bigint;
+  readonly term: bigint;
+  readonly applied: bigint;
+}
+
 /** One connection to one member. */
-export class Control implements MemberControl {
+export class Control {
   readonly #session: ClientHttp2Session;
 
   constructor(port: number) {

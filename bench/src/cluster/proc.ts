@@ -27,20 +27,6 @@ export function parseCpuSeconds(stat: string): number {
   return (Number(fields[USER_TICKS]) + Number(fields[SYSTEM_TICKS])) / TICKS_PER_SECOND;
 }
 
-/** Returns how long the main thread has been runnable without a processor. */
-export const waitedSeconds = (pid: number): number =>
-  parseWaitedSeconds(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8'));
-
-/** The fields are nanoseconds on a processor, nanoseconds waiting, and the number of slices. */
-export const parseWaitedSeconds = (schedstat: string): number => Number(schedstat.split(' ')[1]) / 1e9;
-
-/** Returns the steal time, summed over all processors. */
-export const stolenSeconds = (): number => parseStolenSeconds(readFileSync('/proc/stat', 'utf8'));
-
-/** The fields are user, nice, system, idle, iowait, irq, softirq and steal. */
-export const parseStolenSeconds = (stat: string): number =>
-  Number(stat.slice(0, stat.indexOf('\n')).split(/ +/)[8]) / TICKS_PER_SECOND;
-
 /** Returns a function that tells the share of all processors' time that was used since now, by any process. */
 export function busyMeter(): () => number {
   const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);

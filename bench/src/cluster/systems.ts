@@ -4,16 +4,13 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Member } from '@reknit/drill/kit';
-import type { Dialect } from '../load/calls-of.js';
-import { zooKeeper } from '../zookeeper/system.js';
 
 /** Reknit with its default protocol, which is Raft, and with the others. */
 export type ReknitName = 'reknit' | 'reknit-paxos' | 'reknit-zab';
-export type SystemName = ReknitName | 'reknit-tuned' | 'etcd' | 'etcd-tuned' | 'zookeeper';
+export type SystemName = ReknitName | 'reknit-tuned' | 'etcd' | 'etcd-tuned';
 
 export interface System {
   readonly name: SystemName;
-  readonly dialect: Dialect;
   readonly version: string;
   /**
    * The amount by which an election raises the term. Each Paxos ballot belongs to one proposer, so ballots are up to the
@@ -27,8 +24,6 @@ export interface System {
   readonly healed?: readonly string[];
   /** The command that restores a snapshot with etcdutl's flags, if the system has one. */
   readonly restore?: readonly string[];
-  /** Writes the files that a member needs before its first start. */
-  readonly prepare: (self: Member, all: readonly Member[]) => void;
 }
 
 export interface Tool {
@@ -36,7 +31,6 @@ export interface Tool {
   readonly install: string;
 }
 
-export const H2LOAD: Tool = { file: 'h2load', install: 'apt-get install nghttp2-client' };
 const ETCD: Tool = { file: 'etcd', install: 'apt-get install etcd-server' };
 const ETCD_TUNING = { 'heartbeat-interval': '10', 'election-timeout': '100' };
 /** docs/operating.md recommends these flags. */
@@ -44,28 +38,19 @@ const REKNIT_TUNING = { 'heartbeat-interval': '10', 'election-timeout': '500' };
 const MAIN = 'packages/cli/dist/main.js';
 const REKNIT = fileURLToPath(new URL(`../../../${MAIN}`, import.meta.url));
 
-export interface SystemOptions {
-  /** The Node.js flags for Reknit's members. */
-  readonly nodeFlags: readonly string[];
-  /** The jars of another ZooKeeper than Debian's. */
-  readonly zooKeeper: string | undefined;
-}
-
-export function findSystem(name: SystemName, options: SystemOptions): System | Tool {
-  if (name === 'zookeeper') return zooKeeper(options.zooKeeper);
-  if (name !== 'etcd' && name !== 'etcd-tuned') return reknit(name, options.nodeFlags);
+/** @param nodeFlags the Node.js flags for Reknit's members */
+export function findSystem(name: SystemName, nodeFlags: readonly string[]): System | Tool {
+  if (name !== 'etcd' && name !== 'etcd-tuned') return reknit(name, nodeFlags);
   if (!isInstalled(ETCD)) return ETCD;
   const timing = name === 'etcd' ? {} : ETCD_TUNING;
   return {
     name,
     version: firstLine(ETCD.file, '--version').replace(/^\w+ Version: /, ''),
-    dialect: 'etcd',
     termsAnElection: 'one',
     file: ETCD.file,
     words: (self) => self.words({ ...timing, logger: 'zap', 'log-level': 'error' }),
     // Since etcd 3.6 only etcdutl restores.
     restore: [isInstalled({ file: 'etcdutl', install: '' }) ? 'etcdutl' : 'etcdctl', 'snapshot', 'restore'],
-    prepare: () => {},
   };
 }
 
@@ -96,7 +81,7 @@ export function builtIn(checkout: string, system: System): System {
 
 export const describeMissing = ({ file, install }: Tool): string => `${file} is missing, and left out. To install it: ${install}`;
 
-export const isFound = (found: System | Tool): found is System => 'dialect' in found;
+export const isFound = (found: System | Tool): found is System => 'version' in found;
 
 export const isInstalled = (tool: Tool): boolean => spawnSync(tool.file, ['--version'], { stdio: 'ignore' }).error === undefined;
 
@@ -112,12 +97,10 @@ function reknit(name: ReknitName | 'reknit-tuned', nodeFlags: readonly string[])
   return {
     name,
     version,
-    dialect: 'etcd',
     termsAnElection: protocol === 'paxos' ? 'up-to-members' : 'one',
     file: process.execPath,
     words: (self) => [...nodeFlags, REKNIT, 'node', ...self.words({ ...timing, protocol, 'log-level': 'warn' })],
     healed: [REKNIT, 'up', '--protocol', protocol],
     restore: [process.execPath, ...nodeFlags, REKNIT, 'restore'],
-    prepare: () => {},
   };
 }

@@ -55,7 +55,6 @@ export abstract class ClientSession {
   protected abstract onEnd(stream: number, how: 'finished' | 'reset'): void;
   protected onTrailers?(stream: number, bytes: Uint8Array, start: number, end: number): void;
   protected onSetting?(id: number, value: number): void;
-  protected onPong?(sequence: number): void;
   protected onWindow?(): void;
 
   #frame(bytes: Uint8Array, at: number, end: number): void {
@@ -78,7 +77,7 @@ export abstract class ClientSession {
         if ((flags & Flag.ack) === 0) this.#settings(bytes, start, end);
         return;
       case FrameType.ping:
-        if ((flags & Flag.ack) !== 0) return this.onPong?.(readU32(bytes, start + 4));
+        if ((flags & Flag.ack) !== 0) return;
         return this.output.append(frame(FrameType.ping, Flag.ack, 0, bytes.subarray(start, end)));
       case FrameType.windowUpdate:
         if (stream === 0) this.window += readU32(bytes, start);

@@ -1,4 +1,4 @@
-// The client's side of one HTTP/2 connection with long-lived calls (watches, leases kept alive) and pings, without a socket.
+// The client's side of one HTTP/2 connection with long-lived calls such as watches, without a socket.
 // Messages come out whole. For what is measured by the hundred thousand a second in single calls, `calls.ts` is cheaper.
 
 import { ClientSession, NOTHING } from './client-session.js';
@@ -10,8 +10,6 @@ export interface StreamEvents {
   readonly message: (stream: number, view: Uint8Array) => void;
   /** The server ended the stream, with any status. */
   readonly ended: (stream: number) => void;
-  /** @param sequence The number that was given to `ping`. */
-  readonly pong: (sequence: number) => void;
 }
 
 export class Streams extends ClientSession {
@@ -45,16 +43,6 @@ export class Streams extends ClientSession {
     bytes.set(message, FRAME_HEADER_BYTES + GRPC_PREFIX_BYTES);
     this.#unsent.push(bytes);
     this.onWindow();
-  }
-
-  ping(sequence: number): void {
-    const payload = new Uint8Array(8);
-    writeU32(payload, 4, sequence);
-    this.output.append(frame(FrameType.ping, 0, 0, payload));
-  }
-
-  protected override onPong(sequence: number): void {
-    this.#events.pong(sequence);
   }
 
   /** Sends what the window allows. */

@@ -1,16 +1,10 @@
-// One connection that makes the load's requests, whichever protocol the server speaks.
+// One connection that makes the load's requests, by gRPC or through the JSON gateway.
 import { ROUTE_METADATA } from '@reknit/etcd-api';
 import { Calls, type OnMessage } from '../http2/calls.js';
 import { type ConnectionEvents, Link, type Protocol } from '../http2/connection.js';
 import { requestHeaders } from '../http2/request-headers.js';
-import { syncRequest } from '../zookeeper/jute.js';
-import { ZooKeeperRequests } from '../zookeeper/requests.js';
-import { Session } from '../zookeeper/session.js';
 import { GatewayCalls, GatewayPuts } from './gateway-calls.js';
 import { METHODS, type RequestKind, RequestMessages, type RequestSource } from './requests.js';
-
-/** The client protocol that a system speaks. */
-export type Dialect = 'etcd' | 'zookeeper';
 
 /** These are the other ways in which etcd's API can be reached. The gateway is measured with puts only. */
 export type Transport = 'tls' | 'gateway';
@@ -28,11 +22,10 @@ export interface RequestCalls extends Protocol {
 export type RequestLink = Link<RequestCalls>;
 
 export interface RequestTarget {
-  readonly dialect: Dialect;
   readonly kind: RequestKind;
   readonly port: number;
   readonly transport?: Transport | undefined;
-  /** The deadline in gRPC's notation. ZooKeeper has none. */
+  /** The deadline in gRPC's notation. */
   readonly deadline?: string;
   readonly keyspace?: string | undefined;
   /** With it the requests ask for route hints, and it gets the replies. */
@@ -51,10 +44,9 @@ export function connectRequests(target: RequestTarget, events: ConnectionEvents)
 }
 
 function protocolOf(
-  { dialect, kind, port, deadline, transport, keyspace, onHinted }: RequestTarget,
+  { kind, port, deadline, transport, keyspace, onHinted }: RequestTarget,
   onReply: (sentAt: number, bytes: number) => void,
 ): RequestCalls {
-  if (dialect === 'zookeeper') return new Session(onReply, kind === 'range' ? syncRequest(Buffer.from('/bench')) : undefined);
   if (transport === 'gateway') return new GatewayCalls(onReply);
   const more = {
     ...(deadline === undefined ? {} : { 'grpc-timeout': deadline }),
@@ -64,7 +56,6 @@ function protocolOf(
   return new Calls(requestHeaders(`127.0.0.1:${port}`, METHODS[kind], more), onReply, onHinted);
 }
 
-export function requestsOf(dialect: Dialect, kind: RequestKind, transport?: Transport): RequestSource {
-  if (dialect === 'zookeeper') return new ZooKeeperRequests(kind);
+export function requestsOf(kind: RequestKind, transport?: Transport): RequestSource {
   return transport === 'gateway' ? new GatewayPuts() : new RequestMessages(kind);
 }

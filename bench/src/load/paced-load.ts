@@ -1,11 +1,10 @@
 // This is the background load while leaders are killed: puts at a steady rate, spread evenly over all members. A lost connection
 // is reopened, and its share is skipped meanwhile.
-import { connectRequests, type Dialect, type RequestLink, requestsOf } from './calls-of.js';
+import { connectRequests, type RequestLink, requestsOf } from './calls-of.js';
 import type { Listen } from './jobs.js';
 import type { RequestSource } from './requests.js';
 
 export interface PacedJob {
-  readonly dialect: Dialect;
   readonly ports: readonly number[];
   readonly perSecond: number;
   readonly firstKey: number;
@@ -48,7 +47,7 @@ class PacedLoad {
 
   constructor(job: PacedJob) {
     this.#job = job;
-    this.#messages = requestsOf(job.dialect, 'put');
+    this.#messages = requestsOf('put');
     this.#nextKey = job.firstKey;
     this.#connections = job.ports.map(() => undefined);
     for (const at of job.ports.keys()) this.#connect(at);
@@ -62,7 +61,7 @@ class PacedLoad {
   }
 
   #connect(at: number): void {
-    const target = { dialect: this.#job.dialect, kind: 'put', port: this.#job.ports[at]!, deadline: DEADLINE } as const;
+    const target = { kind: 'put', port: this.#job.ports[at]!, deadline: DEADLINE } as const;
     this.#connections[at] = connectRequests(target, {
       reply: (_sentAt, bytes) => {
         if (bytes > 0) this.#accepted++;

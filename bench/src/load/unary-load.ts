@@ -62,7 +62,7 @@ class UnaryLoad extends Measurement<UnaryResult> {
   constructor(job: UnaryJob) {
     super();
     this.#job = job;
-    this.#messages = requestsOf(job.dialect, job.kind, job.transport);
+    this.#messages = requestsOf(job.kind, job.transport);
     this.#replyBytesMin = job.kind === 'put' ? 1 : VALUE_BYTES;
     this.#inFlightMax = 'inFlight' in job.pace ? job.pace.inFlight / job.connections : Number.POSITIVE_INFINITY;
     this.#waiting = job.connections;
@@ -76,10 +76,10 @@ class UnaryLoad extends Measurement<UnaryResult> {
 
   #connect(at: number): RequestLink {
     let settled = false;
-    const { dialect, kind, transport, keyspace, ports, routing } = this.#job;
+    const { kind, transport, keyspace, ports, routing } = this.#job;
     const onHinted = routing === 'hints' ? (reply: Uint8Array): void => this.#router!.learn(at, reply) : undefined;
     const link = connectRequests(
-      { dialect, kind, port: ports[at % ports.length]!, transport, keyspace, onHinted },
+      { kind, port: ports[at % ports.length]!, transport, keyspace, onHinted },
       {
         reply: (sentAt, bytes, now) => this.#reply(sentAt, bytes, now),
         turn: (now) => {

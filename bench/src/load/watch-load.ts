@@ -81,7 +81,6 @@ class WatchLoad extends Measurement<WatchResult> {
     const streams = new Streams(`127.0.0.1:${port}`, {
       message: (_stream, view) => reader.read(view),
       ended: () => this.fail('the server ended a stream of watches'),
-      pong: () => {},
     });
     const stream = streams.open('/etcdserverpb.Watch/Watch');
     const count = Math.floor(watchers / connections) + (at < watchers % connections ? 1 : 0);

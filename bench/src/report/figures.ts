@@ -5,9 +5,7 @@ import {
   caseOf,
   type IdleResult,
   type KillResult,
-  type LeaseResult,
   type LockResult,
-  type LoopResult,
   type ScaleResult,
   type ShardsResult,
   type SnapshotResult,
@@ -53,11 +51,6 @@ const valid = <S extends Checked>(samples: readonly S[]): readonly S[] => sample
 export const rateFigures = ({ samples }: ThroughputResult): readonly Figure[] =>
   valid(samples).map((sample) => ({ row: caseOf(sample), system: sample.system, value: sample.perSecond }));
 
-export const latencyFigures = ({ samples }: ThroughputResult): readonly Figure[] =>
-  valid(samples).flatMap(({ latency, ...sample }) =>
-    latency === undefined ? [] : [{ row: caseOf(sample), system: sample.system, value: latency.p99 / 1000 }],
-  );
-
 /** A round in which no write was accepted counts as endless. */
 export const outageFigures = ({ rounds, fullLoad = [] }: KillResult): readonly Figure[] => [
   ...rounds.map(({ system, load, outageMs = Number.POSITIVE_INFINITY }) => ({
@@ -98,20 +91,8 @@ export const watchFigures = ({ samples }: WatchResult): readonly Figure[] =>
       : { row: `${whole(watchers)} watchers, ${putsPerSecond} puts/s: p50 ms`, system, value: latency.p50 / 1000 },
   );
 
-export const leaseFigures = ({ samples }: LeaseResult): readonly Figure[] =>
-  valid(samples).flatMap(({ system, leases, cpu, cpuIdle }) => [
-    { row: `${whole(leases)} leases, renewed`, system, value: 100 * cpu },
-    { row: `${whole(leases)} leases, not renewed`, system, value: 100 * cpuIdle },
-  ]);
-
 export const lockFigures = ({ samples }: LockResult): readonly Figure[] =>
   valid(samples).map(({ system, waiters, perSecond }) => ({ row: `${waiters} waiters`, system, value: perSecond }));
-
-export const loopFigures = ({ phases, keys }: LoopResult): readonly Figure[] =>
-  [...new Set(phases.map(({ system }) => system))].map((system) => {
-    const pings = phases.filter((phase) => phase.system === system).flatMap(({ members }) => members);
-    return { row: `${whole(keys)} keys`, system, value: Math.max(...pings.map(({ latency }) => latency.max)) / 1000 };
-  });
 
 export const snapshotFigures = ({ samples, megabytes }: SnapshotResult): readonly Figure[] =>
   valid(samples).flatMap(({ system, saveSeconds, restoreSeconds, quiet, duringSnapshot }) => [

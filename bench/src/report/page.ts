@@ -14,7 +14,7 @@ export const renderResult = (result: Result): string => renderBy(result.kind, re
 export function isWhole(result: Result): boolean {
   if ('rounds' in result) return result.rounds.every(({ outageMs }) => outageMs !== undefined);
   if ('failures' in result) return result.failures.length === 0;
-  return ('phases' in result ? result.phases : result.samples).every((each) => !('fault' in each) || counts(each));
+  return result.samples.every((each) => !('fault' in each) || counts(each));
 }
 
 // TypeScript follows a kind and its result only through a parameter of their own.
@@ -39,7 +39,7 @@ export function renderPage(results: readonly Result[]): string {
 Figures are medians, and the ratio is Reknit's figure divided by etcd's.
 Each table comes from one run, and names its version, commit and machine. A version with \`-dev\` is a state before that release. The speed of a virtual machine drifts, so compare figures only within a table.
 
-\`npm run bench:docs\` generates this page from \`bench/results/\`, which holds every round and more rows.
+\`npm run bench -- report --docs\` generates this page from \`bench/results/\`, which holds every round and more rows.
 
 ${sections.join('\n')}`;
 }
@@ -66,7 +66,6 @@ function roundsOf(result: Result): string {
 
 function countRounds(result: Result): number {
   if ('series' in result) return Math.max(...result.series.map(({ pausesMs }) => pausesMs.length));
-  if ('phases' in result) return 1;
   if ('rounds' in result)
     return result.rounds.length / unique(result.rounds.map(({ system, load }) => `${system} ${load}`)).length;
   return unique(result.samples.filter((each) => !('fault' in each) || counts(each)).map(({ round }) => round)).length;

@@ -3,7 +3,6 @@
 import { compareRates, type Measured, protocolsPart } from './protocols.js';
 import { caseOf, type Sample, type ThroughputResult } from './results.js';
 import { counts, latencyCells, medianBy, notCounted, ratioText } from './samples.js';
-import { median } from './statistics.js';
 import { fixed, table, whole } from './table.js';
 
 const HEAD = ['', 'requests/s', 'p50 ms', 'p99 ms', 'p99.9 ms', 'CPU µs/request', 'generator µs', 'memory MB', 'ratio', 'rounds'];
@@ -19,7 +18,6 @@ export function renderThroughput(result: ThroughputResult): string {
   return [table(HEAD, rows), ...protocols, ...notCounted(result.samples, caseOf)].join('\n\n');
 }
 
-/** There are no samples if a generator does not speak the system's protocol. */
 const samplesOf = (result: ThroughputResult, name: string, system: string): readonly Sample[] =>
   result.samples.filter((sample) => sample.system === system && caseOf(sample) === name);
 
@@ -34,18 +32,15 @@ function row(result: ThroughputResult, name: string, system: string): readonly s
   const good = all.filter(counts);
   const label = `${name}: ${system}`;
   if (good.length === 0) return [label, '–', '–', '–', '–', '–', '–', '–', '–', `0/${all.length}`];
-  const generator = good.flatMap(({ generatorCpuPerRequest }) => generatorCpuPerRequest ?? []);
   const ours = samplesOf(result, name, 'reknit').filter(counts);
-  // In an open loop the rate is what was asked for.
-  const hasRatio = system !== 'reknit' && all[0]!.asked === undefined;
   return [
     label,
     whole(medianBy(good, 'perSecond')),
     ...latencyCells(good, 'p50', 'p99', 'p999'),
     fixed(medianBy(good, 'cpuPerRequest'), 1),
-    generator.length === 0 ? '–' : fixed(median(generator), 1),
+    fixed(medianBy(good, 'generatorCpuPerRequest'), 1),
     whole(medianBy(good, 'residentMegabytes')),
-    hasRatio ? ratioText(ours, good, ({ perSecond }) => perSecond) || '–' : '',
+    system !== 'reknit' ? ratioText(ours, good, ({ perSecond }) => perSecond) || '–' : '',
     `${good.length}/${all.length}`,
   ];
 }

@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import type { SystemName } from '../cluster/systems.js';
 import type { Percentiles } from '../load/histogram.js';
 import type { PacedResult } from '../load/paced-load.js';
-import type { PingPhase } from '../load/pings.js';
 import type { Machine } from './machine.js';
 
 /** The folder of the published results. */
@@ -39,30 +38,26 @@ export interface Checked {
   readonly fault: string | undefined;
 }
 
-export type Operation = 'put' | 'range' | 'put (TLS)' | 'put (gateway)' | 'put (one key)' | 'put (h2load, one key)';
+export type Operation = 'put' | 'range' | 'put (TLS)' | 'put (gateway)';
 
 /** One system, one round, one kind of load. */
 export interface Sample extends Turn, Checked {
   readonly operation: Operation;
-  /** It is set for a closed loop. */
-  readonly inFlight?: number;
-  /** The requests that were due per second, in an open loop. */
-  readonly asked?: number;
+  readonly inFlight: number;
   readonly requests: number;
   readonly perSecond: number;
-  /** Latency is in microseconds. h2load does not report it. */
-  readonly latency: Percentiles | undefined;
+  /** Latency is in microseconds. */
+  readonly latency: Percentiles;
   /** The processor time of all members together, in microseconds. */
   readonly cpuPerRequest: number;
-  readonly generatorCpuPerRequest: number | undefined;
+  readonly generatorCpuPerRequest: number;
   readonly residentMegabytes: number;
 }
 
 /** Names the case that the rows of several systems share. */
-export const caseOf = ({ operation, inFlight, asked }: Pick<Sample, 'operation' | 'inFlight' | 'asked'>): string =>
-  `${operation}, ${inFlight === undefined ? `${asked} due a second` : `${inFlight} in flight`}`;
+export const caseOf = ({ operation, inFlight }: Sample): string => `${operation}, ${inFlight} in flight`;
 
-export type ThroughputKind = 'put' | 'open' | 'range';
+export type ThroughputKind = 'put' | 'range';
 
 export type ThroughputResult<K extends ThroughputKind = ThroughputKind> = Sampled<K, Sample>;
 
@@ -102,25 +97,6 @@ export interface KillResult<K extends OutageKind = OutageKind> extends Run {
   readonly fullLoad?: readonly FullLoadRound[];
 }
 
-/** One heavy request, and how long pings waited during it. */
-export interface LoopPhase extends PingPhase, Checked {
-  readonly system: SystemName;
-  readonly seconds: number;
-  /** Share of the phase in which the main thread of the member that fared worst was ready but had no processor. */
-  readonly waitedShare: number;
-  /** The share of all processors' time that the machine's host gave to others. */
-  readonly stolenShare: number;
-  /** The index of the leader. */
-  readonly leader: number;
-  readonly termsPassed: number;
-}
-
-export interface LoopResult extends Run {
-  readonly kind: 'loop';
-  readonly keys: number;
-  readonly phases: readonly LoopPhase[];
-}
-
 /** One system, one round: from the start of the processes until each of them has accepted a write. */
 export interface StartSample extends Turn {
   readonly members: number;
@@ -145,19 +121,6 @@ export interface WatchSample extends Turn, Checked {
 }
 
 export type WatchResult = Sampled<'watch', WatchSample>;
-
-/** One system, one round: leases kept alive for a while. */
-export interface LeaseSample extends Turn, Checked {
-  readonly leases: number;
-  readonly renewalsPerSecond: number;
-  /** The processor seconds per second of all members together: first without renewals, then with them. */
-  readonly cpuIdle: number;
-  readonly cpu: number;
-  /** The latency of a renewal, in microseconds. */
-  readonly latency: Percentiles;
-}
-
-export type LeaseResult = Sampled<'lease', LeaseSample>;
 
 /** One system, one round: a lock that so many clients take in turns. */
 export interface LockSample extends Turn, Checked {
@@ -329,7 +292,6 @@ export type DiagnosisResult = Sampled<'diagnosis', DiagnosisSample>;
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
-  readonly open: ThroughputResult<'open'>;
   readonly range: ThroughputResult<'range'>;
   readonly kill: KillResult<'kill'>;
   readonly hang: KillResult<'hang'>;
@@ -338,9 +300,7 @@ export interface Results {
   readonly idle: IdleResult;
   readonly agent: AgentResult;
   readonly watch: WatchResult;
-  readonly lease: LeaseResult;
   readonly lock: LockResult;
-  readonly loop: LoopResult;
   readonly scale: ScaleResult;
   readonly snapshot: SnapshotResult;
   readonly shards: ShardsResult;
@@ -352,7 +312,6 @@ export interface Results {
 export type Kind = keyof Results;
 export const KINDS: readonly Kind[] = [
   'put',
-  'open',
   'range',
   'kill',
   'hang',
@@ -361,9 +320,7 @@ export const KINDS: readonly Kind[] = [
   'idle',
   'agent',
   'watch',
-  'lease',
   'lock',
-  'loop',
   'scale',
   'snapshot',
   'shards',

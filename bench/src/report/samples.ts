@@ -18,7 +18,7 @@ export const medianBy = <Field extends string>(samples: readonly Readonly<Record
   median(samples.map((sample) => sample[field]));
 
 export function latencyCells(samples: readonly Pick<Sample, 'latency'>[], ...ranks: readonly (keyof Percentiles)[]): string[] {
-  const latencies = samples.flatMap(({ latency }) => latency ?? []);
+  const latencies = samples.map(({ latency }) => latency);
   return ranks.map((rank) => (latencies.length === 0 ? '–' : milliseconds(medianBy(latencies, rank))));
 }
 

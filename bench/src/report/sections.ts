@@ -3,10 +3,7 @@ import {
   componentFigures,
   type Figure,
   idleFigures,
-  latencyFigures,
-  leaseFigures,
   lockFigures,
-  loopFigures,
   outageFigures,
   rateFigures,
   snapshotFigures,
@@ -20,9 +17,7 @@ import { renderDrill } from './render-drill.js';
 import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
-import { renderLease } from './render-lease.js';
 import { renderLock } from './render-lock.js';
-import { renderLoop } from './render-loop.js';
 import { renderScale } from './render-scale.js';
 import { renderShards } from './render-shards.js';
 import { renderSnapshot } from './render-snapshot.js';
@@ -47,13 +42,6 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     how: 'Keys of 16 bytes and values of 256 bytes go to the leader, and every write is synced. A single writer waits for the syncs, and for about seven wake-ups of each member.',
     unit: 'per second',
     figures: rateFigures,
-    render: renderThroughput,
-  },
-  open: {
-    title: 'How long does a write take at a constant rate?',
-    how: 'Latency counts from when a put was due, so a stall is charged to every put that waited for it.',
-    unit: 'p99 in ms',
-    figures: latencyFigures,
     render: renderThroughput,
   },
   range: {
@@ -114,26 +102,12 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     figures: watchFigures,
     render: renderWatch,
   },
-  lease: {
-    title: 'What do leases cost?',
-    how: 'Each lease is renewed every 10 s. The figure is the sum over all members.',
-    unit: '% of one core',
-    figures: leaseFigures,
-    render: renderLease,
-  },
   lock: {
     title: 'How fast does a lock change hands?',
     how: 'Each waiter is a `reknit/client` of its own, which releases the lock at once and queues again.',
     unit: 'handovers/s',
     figures: lockFigures,
     render: renderLock,
-  },
-  loop: {
-    title: 'How long can a heavy request hold up a member?',
-    how: 'Members are pinged every 10 ms while all keys are written, read, deleted, compacted and hashed.',
-    unit: 'longest ping in ms',
-    figures: loopFigures,
-    render: renderLoop,
   },
   scale: {
     title: 'What does much data cost?',

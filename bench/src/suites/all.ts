@@ -1,5 +1,5 @@
 // This table lists the suites, each with its peers, its rounds and its function.
-import { describeMissing, H2LOAD, isInstalled } from '../cluster/systems.js';
+import type { SystemName } from '../cluster/systems.js';
 import type { Options } from '../options.js';
 import { type Body, type Kind, type OutageKind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
 import { measureAgent } from './agent/agent.js';
@@ -9,9 +9,7 @@ import { measureDrills } from './drill.js';
 import { measureFailovers } from './failover.js';
 import { measureIdle } from './idle.js';
 import { measureKills } from './kill.js';
-import { measureLeases } from './lease.js';
 import { measureLocks } from './lock.js';
-import { measureLoops } from './loop.js';
 import type { Common } from './rounds.js';
 import { measureScale } from './scale/scale.js';
 import { measureShards } from './shards/shards.js';
@@ -22,58 +20,43 @@ import { measureWatches } from './watch.js';
 
 export interface Suite<K extends Kind> {
   /** The systems that are measured beside Reknit by default. */
-  readonly peers: readonly string[];
+  readonly peers: readonly SystemName[];
   readonly rounds: number;
   readonly quickRounds: number;
-  /** The other suites need features that only etcd's API has. */
-  readonly dialects?: 'all';
   readonly measure: (common: Common, options: Options) => Promise<Body<K>>;
 }
 
-const KEYS = 1_000_000;
-const QUICK_KEYS = 300_000;
 const SIZES = [200_000, 1_000_000, 10_000_000];
 const QUICK_SIZES = [200_000];
 const MEGABYTES = 2000;
 const QUICK_MEGABYTES = 200;
 
 const outages = (kind: OutageKind): Suite<'kill'> & Suite<'hang'> => ({
-  peers: ['reknit-tuned', 'etcd', 'etcd-tuned', 'zookeeper'],
+  peers: ['reknit-tuned', 'etcd', 'etcd-tuned'],
   rounds: 30,
   quickRounds: 10,
-  dialects: 'all',
   measure: (common, { loads, perSecond }) => measureKills({ ...common, kind, loads, perSecond }),
 });
 
 export const SUITES: { readonly [K in Kind]: Suite<K> } = {
   put: {
-    peers: ['etcd', 'zookeeper', 'h2load'],
+    peers: ['etcd'],
     rounds: 5,
     quickRounds: 3,
-    dialects: 'all',
     measure: (common, options) => throughput('put', common, options),
   },
-  open: {
-    peers: ['etcd', 'zookeeper'],
-    rounds: 3,
-    quickRounds: 1,
-    dialects: 'all',
-    measure: (common, options) => throughput('open', common, options),
-  },
   range: {
-    peers: ['etcd', 'zookeeper'],
+    peers: ['etcd'],
     rounds: 5,
     quickRounds: 3,
-    dialects: 'all',
     measure: (common, options) => throughput('range', common, options),
   },
   kill: outages('kill'),
   hang: outages('hang'),
   start: {
-    peers: ['etcd', 'zookeeper'],
+    peers: ['etcd'],
     rounds: 10,
     quickRounds: 5,
-    dialects: 'all',
     measure: async (common) => ({ samples: await measureStarts(common) }),
   },
   component: {
@@ -86,7 +69,6 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     peers: ['etcd'],
     rounds: 3,
     quickRounds: 1,
-    dialects: 'all',
     measure: async (common) => ({ samples: await measureIdle(common) }),
   },
   agent: {
@@ -101,26 +83,11 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     quickRounds: 3,
     measure: async (common) => ({ samples: await measureWatches(common) }),
   },
-  lease: {
-    peers: ['etcd'],
-    rounds: 3,
-    quickRounds: 2,
-    measure: async (common, { leases }) => ({ samples: await measureLeases({ ...common, leases }) }),
-  },
   lock: {
     peers: ['etcd'],
     rounds: 3,
     quickRounds: 1,
     measure: async (common) => ({ samples: await measureLocks(common) }),
-  },
-  loop: {
-    peers: [],
-    rounds: 1,
-    quickRounds: 1,
-    measure: async (common, { keys, quick }) => {
-      const count = keys?.[0] ?? (quick ? QUICK_KEYS : KEYS);
-      return { keys: count, phases: await measureLoops({ ...common, keys: count }) };
-    },
   },
   scale: {
     peers: ['etcd'],
@@ -174,23 +141,8 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
 };
 
 const IN_FLIGHT = { put: [1, 100, 1000], range: [100, 1000] } as const;
-const RATES = [2000, 5000, 8000];
 
 async function throughput(kind: ThroughputKind, common: Common, options: Options): Promise<Body<'put'>> {
-  const withH2load = kind === 'put' && (options.peers ?? SUITES.put.peers).includes('h2load') && hasH2load(common);
-  const { requests, rates = RATES } = options;
-  const paces =
-    kind === 'open'
-      ? rates.map((perSecond) => ({ perSecond }))
-      : (options.inFlight ?? IN_FLIGHT[kind]).map((inFlight) => ({ inFlight }));
-  const operation = kind === 'range' ? kind : 'put';
-  return {
-    samples: await measureThroughput({ ...common, kind: operation, paces, requests, withH2load, withTransports: kind === 'put' }),
-  };
-}
-
-function hasH2load({ report }: Common): boolean {
-  const found = isInstalled(H2LOAD);
-  if (!found) report(describeMissing(H2LOAD));
-  return found;
+  const { requests, inFlight = IN_FLIGHT[kind] } = options;
+  return { samples: await measureThroughput({ ...common, kind, inFlight, requests, withTransports: kind === 'put' }) };
 }

@@ -6,11 +6,13 @@ import { fileURLToPath } from 'node:url';
 import type { DiagnosisSample, Score } from '../report/results.js';
 import type { Common } from './rounds.js';
 
+const RUNNER = fileURLToPath(new URL('../../../scripts/runner.mjs', import.meta.url));
+
 /** Two cores carry only one large batch at a time. A busier machine misses causes. */
 const BENCHMARKS = [
-  ['in one program', '../causes/main.js', '--batch=12'],
-  ['along a chain of services on three hosts', '../causes/chains/main.js', '--batch=5', 'developed', 'fleet-wide', 'held-out'],
-  ['after a release, an edit or a migration', '../causes/chains/main.js', '--jobs=2', 'changes', 'held-out-changes'],
+  ['in one program', 'causes', '--batch=12'],
+  ['along a chain of services on three hosts', 'chains', '--batch=5', 'developed', 'fleet-wide', 'held-out'],
+  ['after a release, an edit or a migration', 'chains', '--jobs=2', 'changes', 'held-out-changes'],
 ] as const;
 
 /**
@@ -20,15 +22,11 @@ const BENCHMARKS = [
 export function measureDiagnosis({ rounds, directory }: Common, records: boolean): readonly DiagnosisSample[] {
   const samples: DiagnosisSample[] = [];
   for (let round = 1; round <= rounds; round++)
-    for (const [place, program, ...words] of BENCHMARKS) {
+    for (const [place, ...words] of BENCHMARKS) {
       const file = join(directory, `score-${samples.length}.json`);
-      spawnSync(
-        process.execPath,
-        [fileURLToPath(new URL(program, import.meta.url)), ...words, ...(records ? ['--record'] : []), '--json', file],
-        {
-          stdio: 'inherit',
-        },
-      );
+      spawnSync(process.execPath, [RUNNER, 'bench', ...words, ...(records ? ['--record'] : []), '--json', file], {
+        stdio: 'inherit',
+      });
       if (!existsSync(file)) throw new Error(`not all faults ${place} have run; bench/src/causes/README.md lists what they need`);
       samples.push({ system: 'reknit', round, place, ...(JSON.parse(readFileSync(file, 'utf8')) as Score) });
     }

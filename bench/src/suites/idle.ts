@@ -34,10 +34,9 @@ export async function measureIdle({ systems, rounds, directory, report }: Common
       }
     }
     for (let round = 1; round <= rounds; round++) {
-      const all = await Promise.all(running.map((each, at) => systems[at]!.dialect === 'etcd' && afterLightLoad(each, round)));
+      const all = await Promise.all(running.map((each) => afterLightLoad(each, round)));
       for (const [at, megabytes] of all.entries()) {
         const index = (round - 1) * running.length + at;
-        if (megabytes === false) continue;
         report(`round ${round}  ${systems[at]!.name.padEnd(10)} one member ${median(megabytes).toFixed(0)} MB of PSS`);
         samples[index] = { ...samples[index]!, megabytes };
       }

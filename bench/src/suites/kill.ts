@@ -47,7 +47,7 @@ export async function measureKills(settings: KillSettings): Promise<Body<'kill'>
   }
   if (settings.kind === 'kill') return { rounds, background };
   const fullLoad: FullLoadRound[] = [];
-  for (const system of settings.systems.filter(({ dialect }) => dialect === 'etcd'))
+  for (const system of settings.systems)
     fullLoad.push(await withCluster(settings, system, (cluster) => countFalseElections(settings, cluster)));
   return { rounds, background, fullLoad };
 }
@@ -56,7 +56,7 @@ export async function measureKills(settings: KillSettings): Promise<Body<'kill'>
 async function countFalseElections({ report }: KillSettings, cluster: Cluster): Promise<FullLoadRound> {
   const { system } = cluster;
   const before = await termOf(cluster, await cluster.whole());
-  const puts = { kind: 'put', dialect: 'etcd', requests: PROBE_KEYS, firstKey: 0, keys: PROBE_KEYS } as const;
+  const puts = { kind: 'put', requests: PROBE_KEYS, firstKey: 0, keys: PROBE_KEYS } as const;
   const load = new LoadProcess('unary', { ...puts, ports: portsOf(cluster), connections: 9, pace: { inFlight: 999 } });
   await sleep(FULL_LOAD_SECONDS * 1000);
   const { requests, refused } = await load.stop();
@@ -85,7 +85,6 @@ class Block {
     const perSecond = await this.#calibrate(cluster);
     if (this.#load === 'idle') return { rounds: await this.#rounds(cluster, count), background: [] };
     const load = new LoadProcess('paced', {
-      dialect: this.#system.dialect,
       ports: portsOf(cluster),
       perSecond,
       firstKey: WARM_UP_REQUESTS + CALIBRATION_REQUESTS,
@@ -97,7 +96,6 @@ class Block {
   /** Warms the cluster up, and returns the rate of half load. */
   async #calibrate(cluster: Cluster): Promise<number> {
     const job = {
-      dialect: this.#system.dialect,
       kind: 'put',
       ports: portsOf(cluster),
       connections: 3 * cluster.members.length,
@@ -145,7 +143,7 @@ class Block {
   /** Afterwards the old leader runs again, or is starting. */
   async #strike(cluster: Cluster, leader: Member): Promise<number | undefined> {
     const survivors = cluster.members.filter((member) => member !== leader);
-    const prober = new Prober(this.#system.dialect, survivors, this.#nextProbe);
+    const prober = new Prober(survivors, this.#nextProbe);
     await sleep(PROBING_BEFORE_KILL_MS);
     if (prober.accepted === 0 && (await prober.firstAcceptedSince(0, ANSWER_WITHIN_MS)) === undefined)
       throw new Error(`${this.#system.name} accepted no write of the prober before the ${this.#settings.kind}`);

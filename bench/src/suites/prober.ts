@@ -1,6 +1,6 @@
 // Writes to members without pause, and tells when the first one that was sent after a given moment was accepted.
 import type { Member } from '@reknit/drill/kit';
-import { connectRequests, type Dialect, type RequestLink, requestsOf } from '../load/calls-of.js';
+import { connectRequests, type RequestLink, requestsOf } from '../load/calls-of.js';
 import type { RequestSource } from '../load/requests.js';
 
 /** Each member gets one write per tick, which is the resolution of the measurement. */
@@ -9,7 +9,6 @@ const DEADLINE = '1S';
 const RECONNECT_MS = 5;
 
 export class Prober {
-  readonly #dialect: Dialect;
   readonly #connections: RequestLink[];
   readonly #messages: RequestSource;
   readonly #timer: NodeJS.Timeout;
@@ -18,17 +17,16 @@ export class Prober {
   #stopped = false;
   #waiting: { readonly since: number; readonly settle: (acceptedAt: number) => void } | undefined;
 
-  constructor(dialect: Dialect, members: readonly Member[], firstKey: number) {
-    this.#messages = requestsOf(dialect, 'put');
+  constructor(members: readonly Member[], firstKey: number) {
+    this.#messages = requestsOf('put');
     this.#nextKey = firstKey;
-    this.#dialect = dialect;
     this.#connections = members.map((member, at) => this.#connect(at, member.clientPort));
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }
 
-  /** Reconnects when the member closes the connection, as ZooKeeper does when it has lost its leader. */
+  /** Reconnects when the member closes the connection. */
   #connect(at: number, port: number): RequestLink {
-    const target = { dialect: this.#dialect, kind: 'put', port, deadline: DEADLINE } as const;
+    const target = { kind: 'put', port, deadline: DEADLINE } as const;
     return connectRequests(target, {
       reply: (sentAt, bytes, now) => this.#reply(sentAt, bytes, now),
       turn: () => {},

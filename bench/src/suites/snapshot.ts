@@ -24,7 +24,6 @@ const WRITERS = 4;
 /** The pause lets the member write out what it was given. */
 const REST_MS = 8000;
 const LOAD = {
-  dialect: 'etcd',
   kind: 'put',
   connections: 10,
   pace: { perSecond: 1000 },

@@ -1,23 +1,21 @@
 // Puts and linearizable reads: requests per second at the leader, latencies, and processor time per request. Each round
 // measures every system once, one after the other, each alone on the machine and over an empty directory.
-import { join } from 'node:path';
 import type { Member } from '@reknit/drill/kit';
 import type { Cluster } from '../cluster/cluster.js';
 import { type System, withTls } from '../cluster/systems.js';
 import type { RequestKind } from '../load/requests.js';
 import { spawnLoad } from '../load/spawn-load.js';
-import type { Pace, UnaryJob, UnaryResult } from '../load/unary-load.js';
+import type { UnaryJob, UnaryResult } from '../load/unary-load.js';
 import { caseOf, type Operation, type Sample } from '../report/results.js';
-import { runH2load } from './h2load.js';
 import { type Common, withCluster } from './rounds.js';
 import { countWrongKeys, faultOf } from './verify.js';
 
 export interface ThroughputSettings extends Common {
   readonly kind: RequestKind;
-  readonly paces: readonly Pace[];
-  /** The requests of one sample. With one in flight it is a twentieth, and a constant rate runs for `OPEN_SECONDS`. */
+  /** The requests in flight, for each row. */
+  readonly inFlight: readonly number[];
+  /** The requests of one sample. With one in flight it is a twentieth. */
   readonly requests: number;
-  readonly withH2load: boolean;
   /** Whether puts are also measured through the JSON gateway and with TLS. */
   readonly withTransports: boolean;
 }
@@ -28,15 +26,11 @@ const CONNECTIONS = 10;
 /** One pass over the keys would take less than a second, much of it for the generator's own start. */
 const READ_PASSES = 4;
 const SINGLE_SHARE = 20;
-const OPEN_SECONDS = 5;
 const TLS_IN_FLIGHT = 1000;
 /** Each of these has a connection of its own. */
 const GATEWAY_IN_FLIGHT = 100;
 /** The gateway is slower than gRPC, so its row has only this part of the requests. */
 const GATEWAY_SHARE = 2;
-const H2LOAD_IN_FLIGHT = 100;
-/** Two rounds suffice, because the generators differ by the same amount in each. */
-const GENERATOR_ROUNDS = 2;
 
 export async function measureThroughput(settings: ThroughputSettings): Promise<readonly Sample[]> {
   const samples: Sample[] = [];
@@ -49,13 +43,9 @@ export async function measureThroughput(settings: ThroughputSettings): Promise<r
 /** Each round begins with another system, because the order may affect the figures. */
 const inTurn = <T>(all: readonly T[], round: number): readonly T[] => all.map((_, at) => all[(at + round - 1) % all.length]!);
 
-interface Load extends Omit<UnaryJob, 'dialect' | 'ports' | 'connections'> {
+interface Load extends Omit<UnaryJob, 'ports' | 'connections'> {
+  readonly pace: { readonly inFlight: number };
   readonly operation: Operation;
-}
-
-interface Outcome {
-  readonly perSecond: number;
-  readonly result: UnaryResult | undefined;
 }
 
 class SystemRound {
@@ -72,25 +62,21 @@ class SystemRound {
 
   async run(): Promise<readonly Sample[]> {
     const plain = await withCluster(this.#settings, this.#system, (cluster) => this.#runPlain(cluster));
-    if (!this.#hasTransports) return plain;
+    if (!this.#settings.withTransports) return plain;
     return [...plain, await withCluster(this.#settings, withTls(this.#system), (cluster) => this.#runTls(cluster))];
-  }
-
-  get #hasTransports(): boolean {
-    return this.#settings.withTransports && this.#system.dialect === 'etcd';
   }
 
   async #runTls(cluster: Cluster): Promise<Sample> {
     const leader = await cluster.whole();
     await this.#warmUp(leader);
-    const load = this.#load('put', { inFlight: TLS_IN_FLIGHT });
+    const load = this.#load('put', TLS_IN_FLIGHT);
     return await this.#sample(cluster, leader, { ...load, operation: 'put (TLS)', transport: 'tls' });
   }
 
   async #sampleGateway(cluster: Cluster, leader: Member): Promise<Sample> {
     const requests = Math.ceil(this.#settings.requests / GATEWAY_SHARE);
     const puts = (count: number): Load => ({
-      ...this.#load('put', { inFlight: GATEWAY_IN_FLIGHT }, count),
+      ...this.#load('put', GATEWAY_IN_FLIGHT, count),
       operation: 'put (gateway)',
       transport: 'gateway',
     });
@@ -99,18 +85,16 @@ class SystemRound {
   }
 
   async #runPlain(cluster: Cluster): Promise<readonly Sample[]> {
-    const { kind, paces, requests, withH2load } = this.#settings;
+    const { kind, inFlight: rows } = this.#settings;
     const samples: Sample[] = [];
     const leader = await cluster.whole();
     await this.#warmUp(leader);
-    for (const pace of paces) {
+    for (const inFlight of rows) {
       // What runs once for each batch has run only a few hundred times so far, and is all the work of a lone request.
-      if ('inFlight' in pace && pace.inFlight === 1) await this.#drive(leader, this.#load(kind, pace));
-      samples.push(await this.#sample(cluster, leader, this.#load(kind, pace)));
+      if (inFlight === 1) await this.#drive(leader, this.#load(kind, inFlight));
+      samples.push(await this.#sample(cluster, leader, this.#load(kind, inFlight)));
     }
-    if (this.#hasTransports) samples.push(await this.#sampleGateway(cluster, leader));
-    if (withH2load && this.#round <= GENERATOR_ROUNDS && this.#system.dialect === 'etcd')
-      samples.push(...(await this.#compareGenerators(cluster, leader, requests)));
+    if (this.#settings.withTransports) samples.push(await this.#sampleGateway(cluster, leader));
     return samples;
   }
 
@@ -124,8 +108,9 @@ class SystemRound {
     if (kind === 'range') await spawnLoad('unary', { ...job, kind, requests: Math.min(WARM_UP_REQUESTS, requests) });
   }
 
-  #load(kind: RequestKind, pace: Pace, all: number = this.#settings.requests): Load {
-    const requests = requestsAt(pace, all);
+  #load(kind: RequestKind, inFlight: number, all: number = this.#settings.requests): Load {
+    const pace = { inFlight };
+    const requests = inFlight === 1 ? Math.ceil(all / SINGLE_SHARE) : all;
     if (kind === 'range') return { operation: kind, kind, pace, requests: READ_PASSES * requests, keys: all, firstKey: 0 };
     const firstKey = this.#nextKey;
     this.#nextKey += requests;
@@ -134,16 +119,9 @@ class SystemRound {
 
   #job(leader: Member, load: Omit<Load, 'operation'>): UnaryJob {
     const connectionsMax = load.transport === 'gateway' ? GATEWAY_IN_FLIGHT : CONNECTIONS;
-    const connections = 'inFlight' in load.pace ? Math.min(connectionsMax, load.pace.inFlight) : connectionsMax;
+    const connections = Math.min(connectionsMax, load.pace.inFlight);
     const port = load.transport === 'tls' ? leader.sparePort : leader.clientPort;
-    return { ...load, dialect: this.#system.dialect, ports: [port], connections };
-  }
-
-  /** Runs the same load from both generators, to show what they cost themselves. */
-  async #compareGenerators(cluster: Cluster, leader: Member, requests: number): Promise<readonly Sample[]> {
-    const load = { kind: 'put', pace: { inFlight: H2LOAD_IN_FLIGHT }, requests, keys: 1, firstKey: 0 } as const;
-    const own = await this.#sample(cluster, leader, { ...load, operation: 'put (one key)' });
-    return [own, await this.#sample(cluster, leader, { ...load, operation: 'put (h2load, one key)' })];
+    return { ...load, ports: [port], connections };
   }
 
   async #sample(cluster: Cluster, leader: Member, load: Load): Promise<Sample> {
@@ -152,7 +130,7 @@ class SystemRound {
       term: await termOf(cluster, leader),
       cpuSeconds: cluster.resources().cpuSeconds,
     };
-    const { perSecond, result } = await this.#drive(leader, load);
+    const result = await this.#drive(leader, load);
     const { cpuSeconds, residentMegabytes } = cluster.resources();
     const growth = Number((await revisionOf(cluster, leader)) - before.revision);
     const keys = await countWrongKeys(cluster, load.firstKey, load.keys);
@@ -161,16 +139,16 @@ class SystemRound {
       system: this.#system.name,
       round: this.#round,
       operation: load.operation,
-      ...('inFlight' in load.pace ? { inFlight: load.pace.inFlight } : { asked: load.pace.perSecond }),
+      inFlight: load.pace.inFlight,
       requests: load.requests,
-      perSecond,
-      latency: result?.latency,
+      perSecond: result.requests / result.seconds,
+      latency: result.latency,
       cpuPerRequest: micros(cpuSeconds - before.cpuSeconds),
-      generatorCpuPerRequest: result === undefined ? undefined : micros(result.generatorCpuSeconds),
+      generatorCpuPerRequest: micros(result.generatorCpuSeconds),
       residentMegabytes,
       fault: faultOf({
         requests: load.requests,
-        refused: result?.refused ?? 0,
+        refused: result.refused,
         expectedGrowth: load.kind === 'put' ? load.requests : 0,
         growth,
         termsPassed: Number((await termOf(cluster, leader)) - before.term),
@@ -182,17 +160,8 @@ class SystemRound {
     return sample;
   }
 
-  async #drive(leader: Member, load: Load): Promise<Outcome> {
-    if (load.operation !== 'put (h2load, one key)') {
-      const result = await spawnLoad('unary', this.#job(leader, load));
-      return { perSecond: result.requests / result.seconds, result };
-    }
-    const bodyFile = join(this.#settings.directory, 'h2load-body');
-    const job = { port: leader.clientPort, requests: load.requests, inFlight: H2LOAD_IN_FLIGHT, bodyFile };
-    return {
-      perSecond: await runH2load({ ...job, connections: CONNECTIONS }),
-      result: undefined,
-    };
+  #drive(leader: Member, load: Load): Promise<UnaryResult> {
+    return spawnLoad('unary', this.#job(leader, load));
   }
 
   #report(sample: Sample): void {
@@ -200,11 +169,6 @@ class SystemRound {
     const figures = `${Math.round(sample.perSecond)}/s, ${Math.round(sample.cpuPerRequest)} µs of CPU each`;
     this.#settings.report(`${what}: ${sample.fault === undefined ? figures : `DOES NOT COUNT: ${sample.fault}`}`);
   }
-}
-
-function requestsAt(pace: Pace, all: number): number {
-  if ('perSecond' in pace) return pace.perSecond * OPEN_SECONDS;
-  return pace.inFlight === 1 ? Math.ceil(all / SINGLE_SHARE) : all;
 }
 
 const revisionOf = (cluster: Cluster, leader: Member): Promise<bigint> => cluster.with(leader, (control) => control.revision());

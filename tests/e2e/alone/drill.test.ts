@@ -1,4 +1,4 @@
-// A short drill: one fault of most classes and two of none, with real processes under checked load. Longer: npm run soak -- drill
+// A short drill: one fault of most classes and two of none, with real processes under checked load. Longer: reknit drill all --rounds 30
 import { expect, test } from 'vitest';
 import { jsonLines } from '../../support/json-shapes.js';
 import { expectFailure, useBenchForEach } from '../../support/reknit-command.js';

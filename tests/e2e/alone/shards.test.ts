@@ -1,4 +1,4 @@
-// Sharded keyspaces with real processes. `npm run soak -- shards` runs the demo under each protocol.
+// Sharded keyspaces with real processes.
 import { beforeEach, expect, test } from 'vitest';
 import { createClient } from '../../../packages/client/src/index.js';
 import { jsonLines } from '../../support/json-shapes.js';

@@ -1,5 +1,5 @@
 // The truth checker on real processes. Three fleets at once would starve their agents, so the runs take turns.
-// `npm run soak:truth` runs more and longer seeds.
+// `npm run soak -- truth` runs more and longer seeds.
 
 import { describe, test } from 'vitest';
 import { LAUNCHER } from '../../support/reknit-command.js';

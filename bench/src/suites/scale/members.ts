@@ -45,7 +45,7 @@ export async function catchUp(trial: Trial, values: 'small' | 'large'): Promise<
   const follower = cluster.members.find((member) => member !== leader)!;
   calls.close();
   await follower.kill();
-  const puts = { kind: 'put', dialect: 'etcd', requests: PUTS_BEHIND, firstKey: held.keys, keys: PUTS_BEHIND } as const;
+  const puts = { kind: 'put', requests: PUTS_BEHIND, firstKey: held.keys, keys: PUTS_BEHIND } as const;
   const job = { ...puts, ports: [leader.clientPort], connections: 4, pace: { inFlight: 100 } };
   expectStored(PUTS_BEHIND - (await spawnLoad('unary', job)).refused, PUTS_BEHIND, 'accepted puts');
   held.keys += PUTS_BEHIND;

@@ -63,7 +63,6 @@ async function drive(
   const job = {
     ...load,
     kind,
-    dialect: 'etcd',
     ports: [leader.clientPort],
     connections: 10,
     pace: { inFlight: 100 },

@@ -57,7 +57,7 @@ export class Keyspace extends Store {
 
   /** Returns the seconds that it took. */
   async get(through: readonly Member[], requests: number): Promise<number> {
-    const job = { ...GETS, dialect: 'etcd', kind: 'range', ports: portsOf(through), keyspace: this.name } as const;
+    const job = { ...GETS, kind: 'range', ports: portsOf(through), keyspace: this.name } as const;
     return requireAccepted(await spawnLoad('unary', { ...job, requests, firstKey: 0, keys: this.keys })).seconds;
   }
 

@@ -37,7 +37,6 @@ export async function measureRebuild({ keys, megabytes, copyRate, start, note }:
   await keyspace.settled((shards) => shards.every(({ leader }) => leader !== lost.name));
   const ports = portsOf(cluster.members.slice(0, -1));
   const job = {
-    dialect: 'etcd',
     kind: 'put',
     keyspace: keyspace.name,
     ports,

@@ -81,7 +81,6 @@ export abstract class Store {
     const pace = { inFlight: IN_FLIGHT_A_MEMBER * this.pids.length };
     return {
       ...target,
-      dialect: 'etcd',
       kind: 'put',
       connections: target.ports.length,
       pace,
