@@ -15,7 +15,7 @@ const LIST = [
   { version: '0.7.0', commit: 'a7c649e6', level: 10 },
 ] as const;
 
-type Version = (typeof LIST)[number]['version'];
+export type Version = (typeof LIST)[number]['version'];
 
 /** The commit of each version. */
 export const RELEASES = Object.fromEntries(LIST.map(({ version, commit }) => [version, commit])) as Record<Version, string>;

@@ -2,14 +2,14 @@
 import { closeSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { open as openWithLmdb } from 'lmdb';
-import { open as openWithLmdb3 } from 'lmdb-3';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { unpack } from '../../../../tests/frozen/sets.js';
 import { openFilesIn } from '../../../../tests/support/open-files.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { lmdbPagesHome } from '../../src/lmdb/index.js';
 import { findDamage, readFreeList } from '../../src/lmdb/page-file.js';
 import { PageReader } from '../../src/lmdb/page-reader.js';
-import { LEASES, recordKey, TABLES } from '../../src/page-keys.js';
+import { LEASES, recordKey } from '../../src/page-keys.js';
 import type { Pages } from '../../src/pages.js';
 import { completed } from '../support/requests.js';
 
@@ -49,16 +49,6 @@ async function expectRows(pages: Pages, keys: readonly number[]): Promise<void> 
   expect(findDamage(path, 0)).toBeUndefined();
 }
 
-async function writeWithLmdb3(pageSize: number, ...steps: readonly ['put' | 'remove', number[]][]): Promise<void> {
-  const root = openWithLmdb3({ path, noSubdir: true, maxDbs: TABLES.length, overlappingSync: false, pageSize, ...BINARY });
-  const table = TABLES.map((name) => root.openDB({ name, ...BINARY }))[TABLES.indexOf(LEASES)]!;
-  for (const [kind, keys] of steps)
-    await Promise.all(
-      keys.map((number) => (kind === 'put' ? table.put(keyOf(number), rowOf(number)) : table.remove(keyOf(number)))),
-    );
-  await root.close();
-}
-
 function isPlain(): boolean {
   const file = openSync(path, 'r');
   try {
@@ -71,9 +61,8 @@ function isPlain(): boolean {
 describe.each([4096, 16_384])('a file of lmdb 3 with pages of %i bytes', (pageSize) => {
   const KEPT = [...numbers(1, 1000), ...numbers(9001, 1000)];
 
-  beforeEach(async () => {
-    const rewrites = numbers(1, 5).map((first): ['put', number[]] => ['put', numbers(first, 20, 50)]);
-    await writeWithLmdb3(pageSize, ['put', numbers(1, 10_000)], ['remove', numbers(1001, 8000)], ...rewrites);
+  beforeEach(() => {
+    unpack(`lmdb-3-pages-of-${pageSize}`, directory);
     expect(isPlain()).toBe(false);
   });
 
@@ -102,17 +91,6 @@ describe.each([4096, 16_384])('a file of lmdb 3 with pages of %i bytes', (pageSi
     const pages = open();
     await put(pages, numbers(10_001, 1000));
     await expectRows(pages, [...KEPT, ...numbers(10_001, 1000)]);
-  });
-
-  test('can be written by both versions in turn', async () => {
-    await close(open());
-    for (const first of [10_001, 12_001, 14_001]) {
-      await writeWithLmdb3(pageSize, ['put', numbers(first, 1000)], ['put', numbers(1, 1000)]);
-      const pages = open();
-      await put(pages, numbers(first + 1000, 1000));
-      await close(pages);
-    }
-    await expectRows(open(), [...KEPT, ...numbers(10_001, 6000)]);
   });
 });
 

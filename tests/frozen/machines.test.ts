@@ -1,0 +1,4 @@
+import { testOpening } from './opens-whole.js';
+import { MACHINES } from './sets.js';
+
+testOpening(MACHINES);
