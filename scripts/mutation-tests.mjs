@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
+import { applyEdit } from '../tests/mutation/mutant.ts';
 import { SIMULATION_FLAGS } from './testing/v8-flags.mjs';
 
 const USAGE = `npm run test:mutation -- [--quick | --sample | --rest | --list] [--only A,B] [--repeats 5] [--workers N] [--json FILE]
@@ -109,18 +110,12 @@ function mutate({ name, edits }) {
       const own = edits.filter(({ file }) => id === join(root, file));
       if (own.length === 0) return undefined;
       files.delete(own[0].file);
-      return { code: own.reduce((text, edit) => applied(name, text, edit), code) };
+      return { code: own.reduce((text, edit) => applyEdit(name, text, edit), code) };
     },
     generateBundle() {
       if (files.size > 0) throw new Error(`${name}: its search does not use ${[...files].join()}`);
     },
   };
-}
-
-function applied(name, code, { file, find, replace }) {
-  const places = code.split(find).length - 1;
-  if (places !== 1) throw new Error(`${name} must fit ${file} in one place, and does in ${places}`);
-  return code.replace(find, () => replace);
 }
 
 /** @returns the worker's reports, one for each repetition */

@@ -1,12 +1,12 @@
 // Messages, help, schemas and alert rules name pages of the manual, and outlive their version in logs, incidents and users' own
-// files. golden/released-links.json lists the pages that releases name, so that a checkout without history is checked too.
-// UPDATE_GOLDEN=1 writes it from the commits in support/releases.ts.
+// files. golden/released-links.json lists the pages that the last release names, so that a checkout without history is checked too.
+// UPDATE_GOLDEN=1 writes it from the commit in support/releases.ts.
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isReachable } from '../support/links.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 import { isPointer, root } from './snippets.js';
 
 const GOLDEN = join(root, 'tests/golden/released-links.json');
@@ -26,15 +26,14 @@ const deadOf = (links: readonly string[]): readonly string[] =>
   });
 const pageOf = (link: string): string => link.replace(/#.*/, '');
 
-if (process.env.UPDATE_GOLDEN === '1')
-  writeFileSync(GOLDEN, `${JSON.stringify(linksPrintedBy(...Object.values(RELEASES)), undefined, 2)}\n`);
+if (process.env.UPDATE_GOLDEN === '1') writeFileSync(GOLDEN, `${JSON.stringify(linksPrintedBy(LAST_RELEASE), undefined, 2)}\n`);
 const released: readonly string[] = JSON.parse(readFileSync(GOLDEN, 'utf8'));
 
-test('every page that a release names exists (else: leave a pointer like docs/codes.md)', () => {
+test('every page that the last release names exists (else: leave a pointer like docs/codes.md)', () => {
   expect(deadOf(released)).toEqual([]);
 });
 
-test('a pointer stands only at a path that a release names', () => {
+test('a pointer stands only at a path that the last release names', () => {
   const pointers = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
     .map((name) => join('docs', name))
     .filter((page) => page.endsWith('.md') && isPointer(page));

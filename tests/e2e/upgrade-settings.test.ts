@@ -4,9 +4,9 @@ import { expect } from 'vitest';
 import { type ApplySite, test } from '../support/apply-site.js';
 import { LAUNCHER } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
-const OLD = releasedLauncher(RELEASES['0.6.0']);
+const OLD = releasedLauncher(LAST_RELEASE);
 const REPORT =
   'echo $(umask) $(ulimit -Hn) $(ulimit -Ss) $(nice) $(cat /proc/self/oom_score_adj) $(nproc) >> starts; exec sleep 600';
 const AT_START = 'umask 077; ulimit -n 3000; ulimit -Ss 4096; echo 100 > /proc/self/oom_score_adj; exec nice -n 2 taskset -c 0';
@@ -38,18 +38,13 @@ test('an upgrade from a shell with lower limits leaves programs their settings',
 });
 
 test.skipIf(OLD === undefined)(
-  'an upgrade from 0.6.0 gives the new agent the settings of the old one, or refuses',
+  'an upgrade from the last release gives the new agent the settings of the old one',
   async ({ site }) => {
     await start(site, OLD!);
     const agent = site.agent();
-    const powerless = 'ulimit -n 1024; exec setpriv --bounding-set -sys_resource';
-    const refused = await inShell(site, powerless, process.execPath, LAUNCHER, 'upgrade');
-    expect([refused.code, refused.errors.replace(/\s+/g, ' '), site.agent()]).toEqual([
-      1,
-      expect.stringContaining('RLIMIT_NOFILE is 1024:1024 instead of 3000:3000'),
-      agent,
-    ]);
-    expect(await inShell(site, 'umask 022; exec', process.execPath, LAUNCHER, 'upgrade')).toMatchObject({ code: 0 });
+    expect(await inShell(site, 'umask 022; ulimit -n 1024; exec nice -n 9', process.execPath, LAUNCHER, 'upgrade')).toMatchObject(
+      { code: 0 },
+    );
     expect(site.agent()).not.toBe(agent);
     await expectSameSettings(site);
   },

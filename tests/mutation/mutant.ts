@@ -77,3 +77,10 @@ export const describeSearch = (search: Search): string => {
       return search.kind;
   }
 };
+
+/** @param name that of the mutant @throws unless the edit fits in exactly one place */
+export function applyEdit(name: string, code: string, { file, find, replace }: Edit): string {
+  const places = code.split(find).length - 1;
+  if (places !== 1) throw new Error(`${name} must fit ${file} in one place, and does in ${places}`);
+  return code.replace(find, () => replace);
+}

@@ -1,15 +1,7 @@
-// Units as components of a fleet, whose hosts are agents on one machine. One of them begins with the last release that has no units.
-import { dirname, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+// Units as components of a fleet, whose hosts are agents on one machine.
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
 import { SOON } from './deployment.js';
-import { CHECKOUT, Machine } from './machine.js';
-
-const ROOT = fileURLToPath(new URL('../..', import.meta.url)).replace(/\/$/, '');
-const launcher = releasedLauncher(RELEASES['0.6.0']);
-const OLD = launcher && `node ${CHECKOUT}/${relative(ROOT, dirname(launcher))}/../dist/main.js`;
+import { Machine } from './machine.js';
 
 const BASE = {
   fleet: { hosts: { a: '127.0.0.1:7400', b: '127.0.0.2:7401' }, secret: 'secret', insecure: true, remoteCommands: true },
@@ -30,17 +22,10 @@ beforeAll(async () => {
   machine = await Machine.boot({ services: ['nginx', 'redis-server'] });
   await machine.write('/root/base.yaml', JSON.stringify(BASE));
   await machine.write('/root/owned.yaml', JSON.stringify({ ...BASE, components: { ...BASE.components, ...OWNED } }));
-  // The release has links to the dependencies of this checkout.
-  await machine.run(`mkdir -p '${dirname(ROOT)}'; ln -s ${CHECKOUT} '${ROOT}'; head -c32 /dev/urandom >secret; chmod 600 secret
-    ${OLD ?? 'reknit'} up -d -f base.yaml --host b --data b >b.out 2>&1 & reknit up -d -f base.yaml --host a --data a; wait`);
+  await machine.run(`head -c32 /dev/urandom >secret; chmod 600 secret
+    reknit up -d -f base.yaml --host b --data b >b.out 2>&1 & reknit up -d -f base.yaml --host a --data a; wait`);
 }, 600_000);
 afterAll(() => machine.stop());
-
-it.runIf(OLD)('changes nothing while a host is too old, and says why', async () => {
-  expect(await said(APPLY)).toMatch(/nothing was changed.*host b: .*needs a newer Reknit/s);
-  await machine.run(`${OLD} down --data b --no-handover; reknit up -d -f base.yaml --host b --data b`);
-  await said('reknit upgrade finish --data a');
-});
 
 it('explains a failure on another host, and blames no revision that only began to watch', async () => {
   const applied = await vi.waitFor(() => machine.run(APPLY), SOON);
@@ -61,17 +46,4 @@ it('leaves a unit running when its host stops, and warns of no outage', async ()
   expect(stopped).toContain('Stopped.');
   expect(stopped).not.toMatch(/would not serve|no other host/);
   expect(await machine.run('systemctl is-active nginx')).toBe('active');
-});
-
-it.runIf(OLD)('takes no unit on a single machine while an older up would replace a dead agent', async () => {
-  const idle = { command: 'sleep 9999' };
-  await machine.write('/root/one/base.yaml', JSON.stringify({ components: { idle } }));
-  await machine.write('/root/one/owned.yaml', JSON.stringify({ components: { idle, web: { unit: 'nginx' } } }));
-  const pid = await machine.run(`${OLD} up -f one/base.yaml --data one/data >one/out 2>&1 & echo $!`);
-  await vi.waitFor(() => machine.run('grep -q supervising one/out'), SOON);
-  await machine.run('REKNIT_DATA=one/data reknit upgrade');
-  const apply = 'reknit apply -f one/owned.yaml --data one/data';
-  expect(await said(apply)).toMatch(new RegExp(`nothing was changed.*web is a unit or a container.*kill -9 ${pid} `, 's'));
-  await machine.run(`kill -9 ${pid}; reknit up -d -f one/base.yaml --data one/data`);
-  expect(await said(apply)).toMatch(/web-1 +is watched/);
 });

@@ -11,7 +11,7 @@ import { jsonLines, requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import { expectCleanStop, expectFailure, killQuietly, useBenchForEach } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 import { S3_CREDENTIALS, startS3 } from '../support/s3-server.js';
 
 /** Most polls start a command, which costs half a second of processor time. */
@@ -128,7 +128,7 @@ test('in a fleet one agent runs the backup and another takes over, beside a rele
   const upWords = (file: string, host: string): string[] => ['up', '-f', file, '--host', host, '--data', host];
   write('old.yaml', ...fleet);
   write('reknit.yaml', ...fleet, 'backup: { to: shared/backups, verifyEvery: 2s }');
-  const released = releasedLauncher(RELEASES['early 0.1.0']);
+  const released = releasedLauncher(LAST_RELEASE);
   const old =
     released === undefined ? bench.start(...upWords('old.yaml', 'a')) : bench.startScript(released, ...upWords('old.yaml', 'a'));
   const running = new Map(['b', 'c'].map((host) => [host, bench.start(...upWords('reknit.yaml', host))]));

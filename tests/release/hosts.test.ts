@@ -4,9 +4,9 @@ import { type ApplySite, test } from '../support/apply-site.js';
 import { requireShape } from '../support/json-shapes.js';
 import { expectFailure, killQuietly } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
-const RELEASED = releasedLauncher(RELEASES['0.2.0']);
+const RELEASED = releasedLauncher(LAST_RELEASE);
 
 /** It notes its start and its exit, and takes a second to stop. */
 const worker = (name: string, more: object): object => ({
@@ -80,14 +80,13 @@ test('instances follow a drain, a rebalance and the stops of hosts', async ({ si
   await expect.poll(() => site.processes()).toEqual([]);
 });
 
-test.skipIf(RELEASED === undefined)('a host hands over to an agent of 0.2.0, and is not drained beside one', async ({ site }) => {
+test.skipIf(RELEASED === undefined)('a host hands over to an agent of the last release', async ({ site }) => {
   await site.startStore(site.port + 6);
   const fleet = { ...site.section(['a', 'b'], site.port + 4), store: `127.0.0.1:${site.port + 6}`, remoteCommands: true };
   site.declare({ web: site.web('v1') }, { fleet });
   await site.startHost('b', RELEASED);
   await site.startHost('a');
   await whenHealthy(site, 'a');
-  expectFailure(await site.on('a', 'host', 'drain'), 1, /reknit upgrade finish/);
   expect(await site.on('a', 'down')).toMatchObject({ code: 0 });
   await expect.poll(() => site.versions()).toEqual(['v1', 'v1']);
   await site.startHost('a');

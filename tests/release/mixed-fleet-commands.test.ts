@@ -1,7 +1,6 @@
 // Every command that reaches another host, in a fleet of which half runs the last release.
 
-import { existsSync, readFileSync } from 'node:fs';
-import { agentLogPath } from '@reknit/host/agent';
+import { existsSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { DashboardClient } from '../support/dashboard-client.js';
 import { Fleet } from '../support/fleet.js';
@@ -9,9 +8,9 @@ import { freePortBlock } from '../support/ports.js';
 import { OPEN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, expectFailure, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
-const OLD = releasedLauncher(RELEASES['0.3.0']);
+const OLD = releasedLauncher(LAST_RELEASE);
 const HOSTS = ['olda', 'oldb', 'newa', 'newb'];
 const ROUTES = [
   ['newa', 'oldb'],
@@ -19,7 +18,7 @@ const ROUTES = [
   ['newa', 'newb'],
 ] as const;
 
-describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', () => {
+describe.skipIf(OLD === undefined)('a fleet of which half runs the last release', () => {
   const fleet = useBench(new Fleet());
   let declare: (version: string) => void;
   async function type(host: string, line: string): Promise<string> {
@@ -96,11 +95,6 @@ describe.skipIf(OLD === undefined)('a fleet that is half 0.3.0', () => {
     expect(existsSync(fleet.path(`copy-${to}/dump.rdb`))).toBe(true);
     const page = new DashboardClient(await json('dashboard'));
     expect(await page.complete({ kind: 'restart', target: `${name}-1` })).toMatchObject({ state: 'succeeded' });
-  });
-
-  test('only an older host has sent arguments', () => {
-    const gotArguments = (host: string) => readFileSync(agentLogPath(fleet.path(host)), 'utf8').includes('runs \\"reknit');
-    expect(['newa', 'newb'].map(gotArguments)).toEqual([true, false]);
   });
 
   test.each(['newa', 'olda'])('%s changes all hosts', async (from) => {

@@ -1,13 +1,13 @@
-// A fleet in the middle of an upgrade: host `new` runs this version, and host `old` the release that takes only arguments.
+// A fleet in the middle of an upgrade: host `new` runs this version, and host `old` the last release.
 import { beforeAll, describe, expect, test } from 'vitest';
 import { DashboardClient } from '../support/dashboard-client.js';
 import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import { LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
-const LAUNCHERS = { new: LAUNCHER, old: releasedLauncher(RELEASES['0.2.0']) };
+const LAUNCHERS = { new: LAUNCHER, old: releasedLauncher(LAST_RELEASE) };
 type Host = keyof typeof LAUNCHERS;
 const BOTH_WAYS = [
   ['new', 'old'],
@@ -15,7 +15,7 @@ const BOTH_WAYS = [
 ] as const;
 const WITHIN = { timeout: 60_000, interval: 200 };
 
-describe.skipIf(LAUNCHERS.old === undefined)('a fleet of this version and 0.2.0', () => {
+describe.skipIf(LAUNCHERS.old === undefined)('a fleet of this version and the last release', () => {
   const bench = useBench();
   const pages = {} as Record<Host, DashboardClient>;
   const json = async (version: Host, words: string) => {

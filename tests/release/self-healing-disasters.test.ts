@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { planMembers } from '../support/members.js';
 import { COMMAND_PACE, expectFailure, useBenchForEach } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
 const flags = { 'self-heal': true, 'election-timeout': 5000, 'heartbeat-interval': 250 };
 const WITHIN_MS = 900_000;
@@ -54,9 +54,9 @@ test(
 );
 
 test(
-  'in a cluster with a member of 0.5.0, its copy is kept out in either version',
+  'in a cluster with a member of the last release, its copy is kept out in either version',
   async () => {
-    const command = reknitNode(releasedLauncher(RELEASES['0.5.0'])!);
+    const command = reknitNode(releasedLauncher(LAST_RELEASE)!);
     const [cluster, rehearsal] = [await planMembers(3, { flags }), await planMembers(3, { flags })];
     const [old, oldCopy] = (await planMembers(2, { command })).members as [Member, Member];
     const [original, ...peers] = cluster.members as [Member, Member, Member];

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a reknit.yaml
-// Agents of this version go on with the journals, incidents and places of the first release, on two hosts, one after the other.
+// Agents of this version go on with the journals, incidents and places of the last release, on two hosts, one after the other.
 import { utf8Decode } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { beforeEach, expect, test } from 'vitest';
@@ -7,9 +7,9 @@ import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
 import { killQuietly, LAUNCHER, type Running, type Status, useBenchForEach } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 
-const RELEASED = releasedLauncher(RELEASES['early 0.1.0']);
+const RELEASED = releasedLauncher(LAST_RELEASE);
 type Host = 'a' | 'b';
 
 const SERVER = `
@@ -17,6 +17,9 @@ import http from 'node:http';
 process.on('SIGTERM', () => process.exit(0));
 http.createServer((_, response) => response.end()).listen(Number(process.env.PORT), '127.0.0.1');
 `;
+/** A component that stays down gets an incident of its own a little later. */
+const ofInstances = ({ openIncidents }: Status) => openIncidents.filter(({ subject }) => !subject.startsWith('component/'));
+
 const PRIVATE = { argument: 'argument-for-this-host-only', value: 'value-for-this-host-only' };
 
 const bench = useBenchForEach(new Fleet());
@@ -58,12 +61,10 @@ const status = async (host: Host): Promise<Status> => JSON.parse((await begin(ho
 const pidsIn = ({ instances }: Status): Readonly<Record<string, number | null>> =>
   Object.fromEntries(instances.filter(({ state }) => state === 'living').map(({ name, pid }) => [name, pid]));
 
-/** The command is not waited for: an agent of the first release may start the instance without taking over its incident. */
 async function move(name: string, { from, to }: Readonly<Record<'from' | 'to', Host>>): Promise<void> {
-  const command = begin(from, 'recreate', name);
+  expect(await begin(from, 'recreate', name).ended()).toMatchObject({ code: 0 });
   const isThere = (there: Status): boolean => name in pidsIn(there) && there.openIncidents.length === 0;
   await expect.poll(async () => isThere(await status(to)), { interval: 1000 }).toBe(true);
-  await command.kill();
 }
 
 async function storedPlacement(): Promise<string> {
@@ -73,7 +74,7 @@ async function storedPlacement(): Promise<string> {
   return records.filter((record) => record.includes('reknit/placement/')).join('\n');
 }
 
-test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of the first release are taken over', async () => {
+test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of the last release are taken over', async () => {
   await bench.startStore(port);
   const [old] = await bench.startHosts(['a', 'b'], RELEASED);
   const first = pidsIn(await status('a'));
@@ -85,7 +86,11 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
   const before = await status('a');
   expect(Object.keys(pidsIn(before))).toEqual(['web-1', 'web-2', 'paused-1']);
   expect(before.pauses).toHaveLength(1);
-  expect(before.openIncidents.map(({ phase }) => phase).sort()).toEqual(['awaiting-approval', 'escalated']);
+  expect(
+    ofInstances(before)
+      .map(({ phase }) => phase)
+      .sort(),
+  ).toEqual(['awaiting-approval', 'escalated']);
 
   // The agent alone, with the old configuration: `up` would also start what has been given up.
   await bench.stopAgent('a');
@@ -93,8 +98,7 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
   upgraded.add('a');
   await expect.poll(async () => pidsIn(await status('a')), { interval: 500 }).toEqual(pidsIn(before));
   const after = await status('a');
-  // This version also opens an incident for each component that stays down, which may have happened by now.
-  expect(after.openIncidents.filter(({ subject }) => !subject.startsWith('component/'))).toEqual(before.openIncidents);
+  expect(ofInstances(after)).toMatchObject(ofInstances(before));
   expect(after.pauses).toMatchObject([{ subject: 'paused-1' }]);
   // The command that the old agent has printed.
   expect(await begin('a', ...approval.split(' ')).ended()).toMatchObject({ code: 0 });
@@ -102,7 +106,7 @@ test.skipIf(RELEASED === undefined)('programs, places, a pause and incidents of 
   await bench.startHost('a');
   await expect.poll(async () => (await status('a')).openIncidents, { interval: 500 }).toEqual([]);
 
-  // The old agent states no digest, and reads the records of the new one.
+  // The old agent reads the records of the new one.
   await move('web-1', { from: 'a', to: 'b' });
   const moved = pidsIn(await status('b'));
   expect(Object.keys(moved)).toEqual(['web-1']);

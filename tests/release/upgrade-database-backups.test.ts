@@ -1,4 +1,4 @@
-// A rolling upgrade of three hosts whose databases version 0.3.0 has backed up, and has restored in place.
+// A rolling upgrade of three hosts whose databases the last release has backed up, and has restored in place.
 import fs from 'node:fs';
 import { basename } from 'node:path';
 import type { BackupListing } from '@reknit/recovery';
@@ -10,10 +10,10 @@ import { filesIn } from '../support/postgres-backup.js';
 import { isRoot } from '../support/postgres-servers.js';
 import { LAUNCHER, type Status } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 import { sql } from '../twin/postgres-clients.js';
 
-const RELEASED = releasedLauncher(RELEASES['0.3.0']);
+const RELEASED = releasedLauncher(LAST_RELEASE);
 const HOSTS = ['a', 'b', 'c'];
 const PATIENCE = { timeout: 120_000, interval: 2000 };
 

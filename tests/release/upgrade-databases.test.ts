@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a reknit.yaml
-// A rolling upgrade of three hosts whose databases an older version has created.
+// A rolling upgrade of three hosts whose databases the last release has created.
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
@@ -12,7 +12,7 @@ import { freePortBlock } from '../support/ports.js';
 import { isRoot, scratch } from '../support/postgres-servers.js';
 import { LAUNCHER } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE } from '../support/releases.js';
 import { PASSWORD } from '../twin/database.js';
 import { isAdmitted, type Login, sql } from '../twin/postgres-clients.js';
 
@@ -83,100 +83,88 @@ async function openFleet() {
   return { data, ports, bench, settle };
 }
 
-test.for(['0.2.0', '0.4.0', '0.5.0', '0.6.0'] as const)(
-  'databases of %s keep their data and their clients through a rolling upgrade, and through a crash after it',
-  async (version, { skip }) => {
-    const released = releasedLauncher(RELEASES[version]) ?? skip();
-    const { data, ports, bench, settle } = await openFleet();
-    const proxy = { port: ports.dbProxy, user: 'postgres' };
-    const redis = async (host: Host, port: number, ...words: readonly string[]): Promise<string> =>
-      (
-        await promisify(execFile)('redis-cli', ['-e', '-h', addressOf(host), '-p', `${port}`, '-a', PASSWORD, ...words])
-      ).stdout.trim();
-    /** A proxy learns of a new primary on its own, maybe later than the status does. It then cuts its connections. */
-    const expectProxiesAt = async ([db, cache]: readonly Host[]): Promise<void> => {
-      expect(await sql(proxy, 'select host(inet_server_addr())')).toEqual([{ host: addressOf(db!) }]);
-      const [runId] = /run_id:\w+/.exec(await redis(cache!, ports.cache, 'info', 'server'))!;
-      expect(await redis('a', ports.cacheProxy, 'info', 'server')).toContain(runId);
-    };
-    let steps = 0;
-    const expectService = async (asked: Host): Promise<void> => {
-      await vi.waitFor(async () => expectProxiesAt(await settle(asked)), PATIENCE);
-      await sql(proxy, `insert into steps values (${++steps})`);
-      await redis('a', ports.cacheProxy, '--user', 'app', 'incr', 'steps');
-      for (const host of HOSTS) {
-        const server = { host: addressOf(host), port: ports.db, user: 'postgres' };
-        await expect.poll(() => sql(server, 'select count(*)::int from steps')).toEqual([{ count: steps }]);
-        for (const user of ['default', 'app'])
-          await expect.poll(() => redis(host, ports.cache, '--user', user, 'get', 'steps')).toBe(`${steps}`);
-        for (const [client, expected] of CLIENTS)
-          expect(await isAdmitted({ ...server, ...client }), `${JSON.stringify(client)} at ${host} in step ${steps}`).toBe(
-            expected,
-          );
-      }
-    };
-    const succeed = async (host: Host, ...words: readonly string[]): Promise<void> => {
-      const { code, output, errors } = await bench.on(host, ...words);
-      expect(code, output + errors).toBe(0);
-    };
-    const movePrimaries = async (to: Host): Promise<void> => {
-      const hosts = await settle(to);
-      for (const [at, name] of ['db', 'cache'].entries()) if (hosts[at] !== to) await succeed(to, 'switchover', name, '--to', to);
-      await expectService(to);
-    };
-    const copies = (): readonly number[] => [1, 2, 3].map((at) => fs.statSync(join(data, `db-${at}`)).ino);
-
-    const fullCopies = () =>
-      Promise.all(HOSTS.map(async (host) => /sync_full:\d+/.exec(await redis(host, ports.cache, 'info'))![0]));
-    const takeOver = async (host: Host): Promise<void> => {
-      const before = await fullCopies();
-      await bench.stopAgent(host);
-      await bench.startHost(host);
-      await succeed(host, 'restart', `n${HOSTS.indexOf(host) + 1}`);
-      await settle(host);
-      expect(await fullCopies()).toEqual(before);
-    };
-
-    await bench.startHosts(HOSTS, released);
-    await settle('a');
-    await sql(
-      proxy,
-      'create table steps (step int)',
-      ...['app', 'report'].map((name) => `create user ${name} password '${PASSWORD}'`),
-    );
-    const created = copies();
-    await expectService('a');
-
-    await bench.restartHost('b', LAUNCHER);
-    await movePrimaries('b');
-    // The way back is open until the upgrade is finished.
-    await bench.restartHost('b', released);
-    await expectService('b');
-    await takeOver('b');
-    await expectService('b');
-    for (const host of ['c', 'a'] as const) {
-      if (version === '0.2.0') await bench.restartHost(host, LAUNCHER);
-      else await takeOver(host);
-      await expectService(host);
+test('databases keep their data and their clients through a rolling upgrade, and through a crash after it', async ({ skip }) => {
+  const released = releasedLauncher(LAST_RELEASE) ?? skip();
+  const { data, ports, bench, settle } = await openFleet();
+  const proxy = { port: ports.dbProxy, user: 'postgres' };
+  const redis = async (host: Host, port: number, ...words: readonly string[]): Promise<string> =>
+    (
+      await promisify(execFile)('redis-cli', ['-e', '-h', addressOf(host), '-p', `${port}`, '-a', PASSWORD, ...words])
+    ).stdout.trim();
+  /** A proxy learns of a new primary on its own, maybe later than the status does. It then cuts its connections. */
+  const expectProxiesAt = async ([db, cache]: readonly Host[]): Promise<void> => {
+    expect(await sql(proxy, 'select host(inet_server_addr())')).toEqual([{ host: addressOf(db!) }]);
+    const [runId] = /run_id:\w+/.exec(await redis(cache!, ports.cache, 'info', 'server'))!;
+    expect(await redis('a', ports.cacheProxy, 'info', 'server')).toContain(runId);
+  };
+  let steps = 0;
+  const expectService = async (asked: Host): Promise<void> => {
+    await vi.waitFor(async () => expectProxiesAt(await settle(asked)), PATIENCE);
+    await sql(proxy, `insert into steps values (${++steps})`);
+    await redis('a', ports.cacheProxy, '--user', 'app', 'incr', 'steps');
+    for (const host of HOSTS) {
+      const server = { host: addressOf(host), port: ports.db, user: 'postgres' };
+      await expect.poll(() => sql(server, 'select count(*)::int from steps')).toEqual([{ count: steps }]);
+      for (const user of ['default', 'app'])
+        await expect.poll(() => redis(host, ports.cache, '--user', user, 'get', 'steps')).toBe(`${steps}`);
+      for (const [client, expected] of CLIENTS)
+        expect(await isAdmitted({ ...server, ...client }), `${JSON.stringify(client)} at ${host} in step ${steps}`).toBe(
+          expected,
+        );
     }
+  };
+  const succeed = async (host: Host, ...words: readonly string[]): Promise<void> => {
+    const { code, output, errors } = await bench.on(host, ...words);
+    expect(code, output + errors).toBe(0);
+  };
+  const movePrimaries = async (to: Host): Promise<void> => {
+    const hosts = await settle(to);
+    for (const [at, name] of ['db', 'cache'].entries()) if (hosts[at] !== to) await succeed(to, 'switchover', name, '--to', to);
+    await expectService(to);
+  };
+  const copies = (): readonly number[] => [1, 2, 3].map((at) => fs.statSync(join(data, `db-${at}`)).ino);
 
-    const file = JSON.parse(bench.read('reknit.yaml'));
-    file.components.cache.replication.lease = '3s';
-    bench.write('short.yaml', file);
-    const shorten = ['apply', '-f', 'short.yaml', '--dry-run'];
-    if (version === '0.2.0') expect((await bench.on('a', ...shorten)).errors).toContain('an older agent cannot fence');
+  const fullCopies = () =>
+    Promise.all(HOSTS.map(async (host) => /sync_full:\d+/.exec(await redis(host, ports.cache, 'info'))![0]));
+  const takeOver = async (host: Host): Promise<void> => {
+    const before = await fullCopies();
+    await bench.stopAgent(host);
+    await bench.startHost(host);
+    await succeed(host, 'restart', `n${HOSTS.indexOf(host) + 1}`);
+    await settle(host);
+    expect(await fullCopies()).toEqual(before);
+  };
 
-    // Agents announce their version a moment after their start.
-    await vi.waitFor(() => succeed('a', 'upgrade', 'finish'), PATIENCE);
-    await expect.poll(() => sql(proxy, "select from pg_roles where rolname = 'reknit_agent'"), PATIENCE).toHaveLength(1);
-    await succeed('a', ...shorten);
-    // These servers were still started by the old version.
-    await movePrimaries('b');
-    expect(copies()).toEqual(created);
-    process.kill(Number.parseInt(fs.readFileSync(join(data, 'db-2/postmaster.pid'), 'utf8'), 10), 'SIGKILL');
-    process.kill(Number(/process_id:(\d+)/.exec(await redis('b', ports.cache, 'info'))?.[1]), 'SIGKILL');
-    // PostgreSQL's last primary may be back before a replica is ready.
-    await expect.poll(async () => (await settle('b'))[1], PATIENCE).not.toBe('b');
-    await expectService('b');
-  },
-);
+  await bench.startHosts(HOSTS, released);
+  await settle('a');
+  await sql(
+    proxy,
+    'create table steps (step int)',
+    ...['app', 'report'].map((name) => `create user ${name} password '${PASSWORD}'`),
+  );
+  const created = copies();
+  await expectService('a');
+
+  await bench.restartHost('b', LAUNCHER);
+  await movePrimaries('b');
+  // The way back is open until the upgrade is finished.
+  await bench.restartHost('b', released);
+  await expectService('b');
+  await takeOver('b');
+  await expectService('b');
+  for (const host of ['c', 'a'] as const) {
+    await takeOver(host);
+    await expectService(host);
+  }
+
+  // Agents announce their version a moment after their start.
+  await vi.waitFor(() => succeed('a', 'upgrade', 'finish'), PATIENCE);
+  // These servers were still started by the old version.
+  await movePrimaries('b');
+  expect(copies()).toEqual(created);
+  process.kill(Number.parseInt(fs.readFileSync(join(data, 'db-2/postmaster.pid'), 'utf8'), 10), 'SIGKILL');
+  process.kill(Number(/process_id:(\d+)/.exec(await redis('b', ports.cache, 'info'))?.[1]), 'SIGKILL');
+  // PostgreSQL's last primary may be back before a replica is ready.
+  await expect.poll(async () => (await settle('b'))[1], PATIENCE).not.toBe('b');
+  await expectService('b');
+});

@@ -1,4 +1,4 @@
-// The upgrade of a cluster on one host from 0.2.0, and both ways back, as docs/upgrading.md describes them.
+// The upgrade of a cluster on one host from the last release, and both ways back, as docs/upgrading.md describes them.
 import { newestLevel } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { connectAgent } from '@reknit/host/agent';
@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
 import { LAUNCHER, useBench } from '../support/reknit-command.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { RELEASES } from '../support/releases.js';
+import { LAST_RELEASE, levelOfRelease } from '../support/releases.js';
 
-const RELEASED = releasedLauncher(RELEASES['0.2.0']);
+const RELEASED = releasedLauncher(LAST_RELEASE);
 
 test.skipIf(RELEASED === undefined)('on one host the upgrade takes one command, and says truly what leads back', async () => {
   const bench = useBench();
@@ -46,7 +46,7 @@ test.skipIf(RELEASED === undefined)('on one host the upgrade takes one command, 
 
   let running = await up(RELEASED);
   await write('before', 'default', 'orders');
-  expect(await level()).toBe(5);
+  expect(await level()).toBe(levelOfRelease(LAST_RELEASE));
   const steps = await must('upgrade --snapshot before.db');
   expect(steps).toMatch(/finishes the upgrade by itself.*replacing the agent(.*restarting the member n\d){3}.*Every host runs/s);
   expect(steps).not.toContain('upgrade finish');
@@ -57,7 +57,6 @@ test.skipIf(RELEASED === undefined)('on one host the upgrade takes one command, 
     errors: expect.stringMatching(/restore a continuous backup; .*\.db .* holds only the keyspace default, and not orders/),
   });
 
-  // A restored keyspace uses formats that 0.2.0 does not know.
   await must('keyspace restore orders --as copy');
   await write('after', 'default', 'orders');
   await running.kill('SIGINT');
