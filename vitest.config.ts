@@ -1,4 +1,5 @@
-// Without a mode, tests run the sources. The modes `built`, `quick`, `search` and `systemd` run the compiled packages.
+// Without a mode, tests run the sources. The modes run the compiled packages: `quick` and `systemd` those tiers, and `built`
+// any other file. `release` runs more files at once, and `search` runs randomised tests at their full size.
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
@@ -29,13 +30,16 @@ const CHANGES_PROCESS =
 /** So does one that measures time, because the garbage of other files would cause longer pauses. */
 const MEASURES_TIME = /\bperformance\.now\(/;
 
+/** A file that imports one of these runs in virtual time. */
+const SIMULATES =
+  /\/(truth\/virtual\/|((virtual|moving)-fleet|disturbed-rollout|mutants)\.js)|import \{ simulate\w+ \} from '@reknit\/simulator'/;
+
 function groupOf(path: string): Group {
   if (contains(path, /\bvi\.(mock|doMock)\(/)) return 'mocked';
-  if (/^tests\/(smoke|.+\/alone)\//.test(path)) return 'alone';
+  if (/^tests\/(smoke|long|.+\/alone)\//.test(path)) return 'alone';
   if (PURE.test(path)) return 'pure';
+  if (/^tests\/(slow|release)\//.test(path) && contains(path, SIMULATES)) return 'virtual';
   if (/^tests\/(?!slow\/).+\//.test(path)) return 'real';
-  if (path.startsWith('tests/slow/') && contains(path, /\/(truth\/virtual\/|(virtual|moving)-fleet\.js|mutants\.js)/))
-    return 'virtual';
   // A slow file would gain little from a shared process, and may leave much behind in it.
   return path.includes('/slow/') || contains(path, CHANGES_PROCESS) || contains(path, MEASURES_TIME) ? 'isolated' : 'unit';
 }
@@ -75,7 +79,7 @@ function isIn(mode: string, path: string): boolean {
  * A test with real processes mostly waits, so more files run at once than a small machine has processors. Each file of `systemd`
  * builds the package in dist/, so they take turns.
  */
-const workersIn = (mode: string): number | string => ({ test: '100%', quick: '100%', search: '100%', systemd: 1 })[mode] ?? 3;
+const workersIn = (mode: string): number | string => ({ test: '100%', quick: '100%', release: 4, systemd: 1 })[mode] ?? 3;
 
 function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   const files = findTestFiles().filter((path) => isIn(mode, path));

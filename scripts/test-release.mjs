@@ -1,21 +1,22 @@
-// Runs the test files of all tiers, or those that a mend calls for.
+// Runs the test files of the tiers `quick`, `gate` and `release`, or those that a mend calls for.
 import { existsSync, rmSync } from 'node:fs';
 import { changedSince, headCommit, readTree } from './testing/checkout.mjs';
-import { readCommandLine, refuse } from './testing/command-line.mjs';
+import { filterByWords, readCommandLine, refuse } from './testing/command-line.mjs';
 import { CORE } from './testing/core.mjs';
 import { nearestTests } from './testing/nearest.mjs';
 import { partOf } from './testing/parts.mjs';
-import { NOT_RUN, printSummary, readResults } from './testing/results.mjs';
+import { NOT_RUN, printSummary, readResults, requireTests } from './testing/results.mjs';
 import { runFiles } from './testing/run-files.mjs';
 import { findTestFiles } from './testing/test-files.mjs';
-import { tierOf } from './testing/tiers.mjs';
+import { isLong, tierOf } from './testing/tiers.mjs';
 
 const RESULTS = 'tmp/release.jsonl';
 const PARTS = 4;
 
 const USAGE = `npm run test:release -- [--part N | --since COMMIT] [WORD...] [--list]
 
-Runs every test file. The results stay in ${RESULTS}, and the count at the end covers all that are there.
+Runs the tiers quick, gate and release, in about two hours on two processors.
+The results stay in ${RESULTS}, and the count at the end covers all that are there.
 Only a run without arguments begins that file anew.
 
   --part N        run one of ${PARTS} parts
@@ -31,20 +32,12 @@ const { values, positionals } = readCommandLine(USAGE, {
 });
 if (values.part !== undefined && values.since !== undefined) refuse('--part cannot be combined with --since.');
 
-const all = findTestFiles();
-const unmatched = positionals.find((word) => !all.some((path) => path.includes(word)));
-if (unmatched !== undefined) refuse(`No test file has "${unmatched}" in its path.`);
-
-/** A test skips itself without its program, so a file in which none has passed has shown nothing. */
-const judge = (result) =>
-  result.outcome === 'passed' && result.passedTests === 0
-    ? { ...result, outcome: 'failed', firstFailure: 'no test ran; CONTRIBUTING.md lists what it needs' }
-    : result;
+const all = findTestFiles().filter((path) => !isLong(path));
 
 const results = () =>
   readResults(RESULTS)
     .filter(({ path }) => existsSync(path))
-    .map(judge);
+    .map(requireTests);
 const openFiles = () => results().filter(({ outcome }) => outcome === 'failed' || outcome === NOT_RUN);
 
 function afterMend(commit) {
@@ -58,14 +51,15 @@ async function choose() {
   return values.since === undefined ? all : afterMend(values.since);
 }
 
-const tests = (await choose()).filter((path) => positionals.length === 0 || positionals.some((word) => path.includes(word)));
+const named = filterByWords(all, positionals);
+const tests = (await choose()).filter((path) => named.includes(path));
 
 if (values.list) for (const path of tests) console.log(path);
 else {
   if (process.argv.length === 2) rmSync(RESULTS, { force: true });
   const commit = headCommit();
   console.log(`Running ${tests.length} of the ${all.length} test files on ${commit}.`);
-  const status = await runFiles(tests, RESULTS);
+  const status = await runFiles(tests, RESULTS, 'release');
   const open = openFiles().length;
   console.log(`${results().length - open} of the ${all.length} files have passed.`);
   if (open > 0) console.log(`After a mend, or to go on, run  npm run test:release -- --since ${commit}`);

@@ -15,7 +15,7 @@ concurrency:
 jobs:
   gate:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 100
     # The gate needs root on Debian. Its tests create namespaces and mounts, and leave orphans for an init process to reap.
     container:
       image: node:26-bookworm
@@ -23,7 +23,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests build earlier releases from the history.
+          # The upgrade tests build the last release from the history, and the gate chooses its tests by it.
           fetch-depth: 0
       - name: Let root use the checkout
         run: chown -R root:root .

@@ -58,15 +58,26 @@ function readersOf(path, files, read) {
   return files.filter((file) => /(^|\/)tests?\//.test(file) && CODE.test(file) && isReader(file));
 }
 
+/** Returns the paths, and the files that name one of them, directly or through other files. */
+function reachedFrom(paths, tree) {
+  const users = usersByPath(tree);
+  const reached = new Set(paths);
+  for (const path of reached) if (!isTest(path)) for (const user of users.get(path) ?? []) reached.add(user);
+  return reached;
+}
+
+export const testsThatUse = ({ paths, ...tree }) => [...reachedFrom(paths, tree)].filter(isTest).sort();
+
 /**
- * Returns the tests that name a changed file, directly or through other files, and those that read the whole tree.
+ * Returns the tests that use a changed file, and those that read the whole tree.
  * All paths are relative to the repository's root. `changed` may name deleted files.
  */
 export function affectedTests({ changed, files, read }) {
   if (changed.length === 0) return [];
-  const users = usersByPath({ files, read });
-  const reached = new Set(changed.flatMap((path) => [path, ...readersOf(path, files, read)]));
-  for (const path of reached) for (const user of users.get(path) ?? []) reached.add(user);
+  const reached = reachedFrom(
+    changed.flatMap((path) => [path, ...readersOf(path, files, read)]),
+    { files, read },
+  );
   const isAll = reached.has(CONFIG) || changed.some((path) => SETTINGS.test(path));
   return files.filter((file) => isTest(file) && (isAll || reached.has(file) || SCANNING.test(file)));
 }

@@ -17,3 +17,10 @@ export function readCommandLine(usage, options) {
   console.log(usage);
   process.exit(0);
 }
+
+/** Keeps the test files whose paths contain one of the words, or all if there is no word. */
+export function filterByWords(tests, words) {
+  const unmatched = words.find((word) => !tests.some((path) => path.includes(word)));
+  if (unmatched !== undefined) refuse(`No test file of this run has "${unmatched}" in its path.`);
+  return tests.filter((path) => words.length === 0 || words.some((word) => path.includes(word)));
+}

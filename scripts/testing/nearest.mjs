@@ -6,7 +6,20 @@ import { isTest } from './test-files.mjs';
 const CODE = /\.(tsx?|[mc]?js)$/;
 const SIMULATOR = 'packages/simulator/';
 /** These say where a file is, and not what it is about. */
-const PLACES = new Set(['packages', 'src', 'test', 'tests', 'slow', 'e2e', 'release', 'alone', 'support', 'scenarios', 'index']);
+const PLACES = new Set([
+  'packages',
+  'src',
+  'test',
+  'tests',
+  'slow',
+  'e2e',
+  'release',
+  'long',
+  'alone',
+  'support',
+  'scenarios',
+  'index',
+]);
 
 const packageOf = (path) => /^(packages\/[^/]+|bench)\//.exec(path)?.[0];
 const wordsOf = (text) => (text.match(/[a-z0-9]+/g) ?? []).map((word) => word.replace(/ies$/, 'y').replace(/s$/, ''));

@@ -20,6 +20,12 @@ export function readResults(file) {
   return [...latest.keys()].sort().map((path) => latest.get(path));
 }
 
+/** A test skips itself without its program, so a file in which none has passed has shown nothing. */
+export const requireTests = (result) =>
+  result.outcome === 'passed' && result.passedTests === 0
+    ? { ...result, outcome: 'failed', firstFailure: 'no test ran; CONTRIBUTING.md lists what it needs' }
+    : result;
+
 const sumOf = (files, field) => files.reduce((total, file) => total + (file[field] ?? 0), 0);
 
 /** A file costs a worker for its wall time or the processors for its CPU time. Simulations wait only for a processor. */

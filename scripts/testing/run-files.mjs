@@ -20,8 +20,12 @@ async function run(suite, tests, { words = [], env } = {}) {
   return status === 0;
 }
 
-/** Adds the results to a file. @returns the exit code */
-export async function runFiles(tests, resultsFile) {
+/**
+ * @param resultsFile the results are added to it
+ * @param mode of vitest.config.ts, for the tiers gate and release; `search` also runs the quick tier
+ * @returns the exit code
+ */
+export async function runFiles(tests, resultsFile, mode = 'built') {
   appendResults(
     resultsFile,
     tests.map((path) => ({ path, outcome: NOT_RUN })),
@@ -30,13 +34,14 @@ export async function runFiles(tests, resultsFile) {
   // Without a handler this signal would skip the listeners of `exit`, and leave the tests running.
   process.once('SIGTERM', () => process.exit(143));
   buildIfStale(process.cwd());
-  const { quick = [], gate = [], release = [], systemd = [] } = Object.groupBy(tests, tierOf);
-  const slow = [...gate, ...release];
+  const { quick = [], gate = [], release = [], long = [], systemd = [] } = Object.groupBy(tests, tierOf);
+  const [first, slow] = mode === 'search' ? [[], [...quick, ...gate, ...release]] : [quick, [...gate, ...release]];
   // Simulations cannot fail by being slow. With the lowest priority they use the time in which the tests with real processes wait.
   const simulating = { words: [`--maxWorkers=${availableParallelism()}`], env: { TESTS_NICE: '19' } };
   const passed = [
-    await run('quick', quick),
-    ...(await Promise.all([run('built:pure:virtual', slow, simulating), run('built:mocked:isolated:real:alone', slow)])),
+    await run('quick', first),
+    ...(await Promise.all([run(`${mode}:pure:virtual`, slow, simulating), run(`${mode}:mocked:isolated:unit:real:alone`, slow)])),
+    await run('built', long),
     await run('systemd', systemd),
   ];
   return passed.every(Boolean) ? 0 : 1;

@@ -1,4 +1,4 @@
-// Two rounds of the truth checker on real processes. tests/release/alone/truth.test.ts has longer runs.
+// Two rounds of the truth checker on real processes. tests/long/truth.test.ts has longer runs.
 
 import { expect, test } from 'vitest';
 import { LAUNCHER } from '../support/reknit-command.js';

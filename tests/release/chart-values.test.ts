@@ -1,4 +1,4 @@
-// What Helm makes of the chart's values. alone/containers.test.ts runs the result.
+// What Helm makes of the chart's values. tests/long/containers.test.ts runs the result.
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';

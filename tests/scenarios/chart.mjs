@@ -1,4 +1,4 @@
-// The procedures of docs/containers.md, and faults, on the installed chart under load. tests/release/alone/containers.test.ts starts it.
+// The procedures of docs/containers.md, and faults, on the installed chart under load. tests/long/containers.test.ts starts it.
 // Its arguments may choose some of the steps.
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

@@ -1,4 +1,4 @@
-// Runs the services as Compose itself reads them from the file, and empties a volume. tests/release/alone/containers.test.ts starts it.
+// Runs the services as Compose itself reads them from the file, and empties a volume. tests/long/containers.test.ts starts it.
 import assert from 'node:assert/strict';
 import { chmodSync, mkdtempSync } from 'node:fs';
 import { resolve } from 'node:path';

@@ -85,8 +85,17 @@ test('the core and the parts of the gate hold each of its files once', () => {
   expect([...CORE, ...parts.flat()].sort()).toEqual(findTestFiles().filter((path) => tierOf(path) === 'gate'));
 });
 
-test('the parts of the release run hold each test file once', () => {
-  expect(['1', '2', '3', '4'].flatMap((part) => listed('test-release', '--part', part)).sort()).toEqual(findTestFiles());
+test('the parts of the release run and the long tests hold each test file once', () => {
+  const parts = ['1', '2', '3', '4'].flatMap((part) => listed('test-release', '--part', part));
+  expect([...parts, ...listed('test-long', 'tests/long/', 'tests/systemd/')].sort()).toEqual(findTestFiles());
+});
+
+test('the long run has the tests that draw their cases, also through a helper, and no other short test', () => {
+  const files = listed('test-long');
+  expect(files).toEqual(
+    expect.arrayContaining(['packages/simulator/test/slow/cluster/swarm.raft.test.ts', 'bench/test/calls.test.ts']),
+  );
+  expect(files).not.toContain('tests/docs/links.test.ts');
 });
 
 test.each([['--al'], ['--part', '0'], ['--part', '9'], ['cor']])('the gate refuses %s', (...words) => {

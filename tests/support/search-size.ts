@@ -1,5 +1,5 @@
-// How far a test searches, and from where: `npm test` and the gate have time for a part and keep their seeds, so that they fail for
-// a change of the code and for nothing else. The mode `search` searches to the end, with new seeds.
+// How far a test searches, and from where. The gate and the release run search a part with fixed seeds, so that they fail only for
+// a change of the code. `npm run test:long` searches to the end, with new seeds.
 
 /** vitest.config.ts sets both variables. */
 const isLong = process.env.REKNIT_TESTS === 'long';

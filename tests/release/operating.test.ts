@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DAY, issueCertificate } from '@reknit/host/tls';
 import { afterAll, expect, test } from 'vitest';
-import { canHaveMachines, type MachineName, Site } from '../../support/machines/site.js';
-import { makeTarballs } from '../../support/machines/tarballs.js';
+import { canHaveMachines, type MachineName, Site } from '../support/machines/site.js';
+import { makeTarballs } from '../support/machines/tarballs.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const PAGE = readFileSync(join(ROOT, 'docs/operating.md'), 'utf8');
 const BLOCKS = PAGE.split(/^## /m).flatMap((section) =>
   [...section.matchAll(/^```.*\n([\s\S]*?)^```$/gm)].map(([, script]) => ({ heading: section.split('\n')[0], script: script! })),

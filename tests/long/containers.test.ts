@@ -4,11 +4,11 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
-import { registryEnvironment } from '../../support/environment.js';
-import { useBenchForEach } from '../../support/reknit-command.js';
-import { scratchDirectory } from '../../support/scratch.js';
+import { registryEnvironment } from '../support/environment.js';
+import { useBenchForEach } from '../support/reknit-command.js';
+import { scratchDirectory } from '../support/scratch.js';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NAMESPACES = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const WITHIN_MS = 1_800_000;
 const tarball = `${scratchDirectory()}/reknit.tar.gz`;

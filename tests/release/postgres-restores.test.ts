@@ -1,7 +1,7 @@
 // Three hosts in namespaces of their own, as tests/failover/restores.ts describes. It needs root.
 import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
-import { Sites } from '../../../scripts/failover-sites.mjs';
+import { Sites } from '../../scripts/failover-sites.mjs';
 
 test('after two failovers and an outage of the archive, ten moments are restored exactly, and the old history never returns', async () => {
   const seed = randomUUID();

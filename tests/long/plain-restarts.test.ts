@@ -7,11 +7,11 @@ import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { listenOnLoopback } from '../../support/listen.js';
-import { PASSWORD_LINES } from '../../support/note-clients.js';
-import { freePortBlock } from '../../support/ports.js';
-import { useBenchForEach } from '../../support/reknit-command.js';
-import { sql } from '../../twin/postgres-clients.js';
+import { listenOnLoopback } from '../support/listen.js';
+import { PASSWORD_LINES } from '../support/note-clients.js';
+import { freePortBlock } from '../support/ports.js';
+import { useBenchForEach } from '../support/reknit-command.js';
+import { sql } from '../twin/postgres-clients.js';
 
 const LATER_MS_MAX = 20_000;
 /** The first pause between two trials, and some time for the restart after it. */

@@ -2,14 +2,16 @@
 // `npm run soak -- truth` runs more and longer seeds.
 
 import { describe, test } from 'vitest';
-import { HARM_MUTANTS } from '../../mutation/mutants/harm.js';
-import { mutatedLauncher } from '../../support/mutated-launcher.js';
-import { LAUNCHER } from '../../support/reknit-command.js';
-import { expectVerdict } from '../../truth/expect.js';
-import { planOf } from '../../truth/plan.js';
-import { runReal } from '../../truth/real/index.js';
-import { drawWalk } from '../../truth/walk.js';
-import { fleetOn, type Plan } from '../../truth/world.js';
+
+import { HARM_MUTANTS } from '../mutation/mutants/harm.js';
+import { mutatedLauncher } from '../support/mutated-launcher.js';
+import { LAUNCHER } from '../support/reknit-command.js';
+import { expectVerdict } from '../truth/expect.js';
+import { planOf } from '../truth/plan.js';
+import { runReal } from '../truth/real/index.js';
+import { drawWalk } from '../truth/walk.js';
+import { fleetOn, type Plan } from '../truth/world.js';
+
 
 /** The agent looks only at its own branch, and a restore takes the newest one without asking. */
 const BLIND_TO_TRIALS = {

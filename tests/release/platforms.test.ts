@@ -2,10 +2,10 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { expectCleanStop, useBench } from '../../support/reknit-command.js';
+import { expectCleanStop, useBench } from '../support/reknit-command.js';
 
-const PRELOAD = fileURLToPath(new URL('../../support/other-platform.cjs', import.meta.url));
-const built = (path: string): string => JSON.stringify(new URL(`../../../packages/${path}`, import.meta.url));
+const PRELOAD = fileURLToPath(new URL('../support/other-platform.cjs', import.meta.url));
+const built = (path: string): string => JSON.stringify(new URL(`../../packages/${path}`, import.meta.url));
 
 describe.each(['darwin', 'win32'])('on %s', (platform) => {
   const bench = useBench();

@@ -5,11 +5,11 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { installBuild, scratch } from '../../../scenarios/installed-package.js';
-import { underLoad } from '../../../support/http-load.js';
-import { freePortBlock } from '../../../support/ports.js';
-import { Machine } from '../machine.js';
-import { layOut } from '../scenario.js';
+import { Machine } from '../release/stacks/machine.js';
+import { layOut } from '../release/stacks/scenario.js';
+import { installBuild, scratch } from '../scenarios/installed-package.js';
+import { underLoad } from '../support/http-load.js';
+import { freePortBlock } from '../support/ports.js';
 
 const project = join(scratch, 'project');
 const STACKS = ['gitea', 'django', 'node'];

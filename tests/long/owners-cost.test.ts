@@ -1,14 +1,14 @@
 // What the watch costs beside many idle services. It prints the figures of docs/limits.md.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { isCurrent } from '../../../packages/cli/src/packed.js';
-import { Machine } from '../../owners/machine.js';
-import { conditionsOf } from '../../owners/watched.js';
+import { isCurrent } from '../../packages/cli/src/packed.js';
+import { Machine } from '../owners/machine.js';
+import { conditionsOf } from '../owners/watched.js';
 
 /** The agent looks for new services more often after its start, and gives memory back only after a while. */
 const SETTLE_MS = 70_000;
 const MEASURED_MS = 120_000;
-const BUNDLES = new URL('../../../packages/cli/dist/packed/', import.meta.url);
+const BUNDLES = new URL('../../packages/cli/dist/packed/', import.meta.url);
 const WATCH = 'system.slice/reknit-watch.service';
 const REFERENCE = 'system.slice/reference.service';
 const OWNERS = ['init.scope', 'system.slice/docker.service', 'system.slice/dbus.service'];

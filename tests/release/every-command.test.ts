@@ -2,11 +2,11 @@
 // generates: the proxies of two databases, sentinels and an upstream file. A new command fails here until it is typed or excused.
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { canHaveMachines, Site } from '../../support/machines/site.js';
-import { makeTarballs } from '../../support/machines/tarballs.js';
-import { LAUNCHER } from '../../support/reknit-command.js';
+import { canHaveMachines, Site } from '../support/machines/site.js';
+import { makeTarballs } from '../support/machines/tarballs.js';
+import { LAUNCHER } from '../support/reknit-command.js';
 
-const page = (name: string): string => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
+const page = (name: string): string => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
 const blockOf = (heading: string): string => /```sh\n(.*?)```/s.exec(page('operating').split(`\n## ${heading}\n`)[1]!)![1]!;
 
 /** The first lines continue the guide's `web`. */

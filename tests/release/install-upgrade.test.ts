@@ -3,10 +3,10 @@ import { appendFileSync, existsSync, readFileSync, realpathSync, writeFileSync }
 import { resolve } from 'node:path';
 import { newestLevel } from '@reknit/base';
 import { expect, onTestFinished, test } from 'vitest';
-import { canHaveMachines, Site } from '../../support/machines/site.js';
-import { makeTarballs } from '../../support/machines/tarballs.js';
-import { releasedLauncher } from '../../support/released-version.js';
-import { levelOfRelease, RELEASES } from '../../support/releases.js';
+import { canHaveMachines, Site } from '../support/machines/site.js';
+import { makeTarballs } from '../support/machines/tarballs.js';
+import { releasedLauncher } from '../support/released-version.js';
+import { levelOfRelease, RELEASES } from '../support/releases.js';
 
 const VERSIONS = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const;
 const OLDER = VERSIONS.map((version) => [version, releasedLauncher(RELEASES[version])] as const);
