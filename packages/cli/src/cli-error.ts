@@ -24,6 +24,9 @@ const EXIT_CODE_OF: Readonly<Record<OperationErrorCode, ExitCode>> = {
 
 /** Throws an operation's error as a CliError, and any other as it is. */
 export function rethrow(error: unknown): never {
+  // An agent's error names its own cure. It is known by its name, so that no command loads the agent's modules for this.
+  if (error instanceof Error && error.name === 'AgentError')
+    throw Object.assign(new CliError('', '', EXIT_CODE_OF.failed, { cause: error }), { message: error.message });
   if (!(error instanceof OperationError)) throw error;
   const { code, message, stack, cause, detail } = error;
   const converted = new CliError('', '', EXIT_CODE_OF[code], cause === undefined ? {} : { cause });

@@ -212,16 +212,8 @@ export class ReknitCommand extends Command {
     if (routing === undefined || (flags.host ?? fleet ?? target ?? database) === undefined) return undefined;
     const isNearest = database === undefined && !this.#locators.has('data');
     const { runOnHosts } = await import('./commands/on-hosts.js');
-    const words = this.#wordsFor(target);
-    return await runOnHosts({ words, action, target, database, isNearest, flags: { ...flags, fleet } });
-  }
-
-  /** Returns the command line without the other names. */
-  #wordsFor(target: string | undefined): readonly string[] {
-    const typed = (this.parent!.parent ?? this.parent!).args;
-    if (target === undefined || this.args.length < 2) return typed;
-    const isValue = (at: number): boolean => this.#takesValue(typed[at - 1]);
-    return [this.name(), target, ...typed.filter((word, at) => at > 0 && (isValue(at) || !this.args.includes(word)))];
+    const command = (this.parent!.parent === null ? this : this.parent!).name();
+    return await runOnHosts({ command, action, target, database, isNearest, flags: { ...flags, fleet } });
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

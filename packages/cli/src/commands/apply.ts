@@ -2,7 +2,7 @@
 
 import { join, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { failedClosingSteps, originIn } from '@reknit/host/agent';
+import { failedClosingSteps } from '@reknit/host/agent';
 import { CHANGE, type ChangeOptions, type ChangeResult, makeChange, NoCommonRollout } from '@reknit/operations/apply';
 import {
   differingPasswords,
@@ -52,7 +52,7 @@ export function apply(flags: ChangeFlags): Promise<number> {
 }
 
 export function restart(name: string, flags: ChangeFlags): Promise<number> {
-  if (flags.wait === false && originOf(flags)?.isFollowed === true)
+  if (flags.wait === false && flags.remote?.origin.isFollowed === true)
     throw invalidError('--no-wait would restart several hosts at once', 'leave it out, or name one with --host');
   return show({ kind: 'restart', name }, flags);
 }
@@ -66,8 +66,6 @@ export const rollback = (revision: number | undefined, flags: ChangeFlags): Prom
     if (!(error instanceof NoCommonRollout) || revision === undefined) throw error;
     throw invalidError(`the hosts have no common revisions, because ${error.reason}`, 'use  reknit rollback --host NAME');
   });
-
-const originOf = ({ remote }: RoutedFlags) => remote?.origin ?? originIn(process.env);
 
 function changeHere({ change, ...options }: Request & ChangeOptions): Promise<ChangeResult> {
   if (change.kind === 'apply') requireCallersFile(options);
@@ -113,7 +111,7 @@ export async function rollOutInFleet(
 function cancelCommandFor(dataDir: string, flags: ChangeFlags): string {
   const folder = process.env.REKNIT_FLEET_FOLDER;
   if (folder) return `reknit apply --cancel --fleet${folder === 'fleet' ? '' : ` -f ${shellWord(join(folder, 'reknit.yaml'))}`}`;
-  const host = originOf(flags) && flags.host;
+  const host = flags.remote && flags.host;
   if (host !== undefined) return `reknit apply --cancel --host ${shellWord(host)}`;
   return `reknit apply --cancel${dataDir === resolve('.reknit') ? '' : ` --data ${shellWord(dataDir)}`}`;
 }
@@ -185,7 +183,7 @@ async function show(change: Request['change'], flags: ChangeFlags): Promise<numb
   const later = rollout?.onFailure === 'stop' || flags.dryRun === true ? '' : ' It catches up by itself once it can.';
   for (const { host, reason } of behind)
     createTerminal(process.stderr).line(`reknit: host ${host} is left out: ${reason}.${later}`);
-  const isFollowed = originOf(flags)?.isFollowed === true && rollout?.phase === 'applied';
+  const isFollowed = flags.remote?.origin.isFollowed === true && rollout?.phase === 'applied';
   const pauseMs = isFollowed ? pauseAfter(await refreshed(flags.remote ?? dataDir), rollout) : 0;
   if (pauseMs > 0)
     terminal.line(`  Waiting ${formatElapsed(pauseMs)} before the next host, so that the proxy uses this one again.`);

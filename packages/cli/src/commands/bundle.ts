@@ -1,13 +1,12 @@
 // `reknit bundle`: one archive for support. The command lists what it contains and what could not be collected.
 
-import { type OlderHost, originIn } from '@reknit/host/agent';
 import { type Bundle, type BundleOptions, bundleFile, type Entry, packBundle, saveBundle } from '@reknit/operations/bundle';
 import { task } from '@reknit/operations/cluster';
 import { formatBytes, plural } from '@reknit/operations/common';
 import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { RoutedFlags } from '../flag-values.js';
-import { jsonDocument, jsonLine } from '../output/json.js';
+import { jsonDocument } from '../output/json.js';
 import { printTable } from '../output/table.js';
 import { type Terminal, terminalFor } from '../output/terminal.js';
 import { ownVersion } from '../version.js';
@@ -18,15 +17,10 @@ export const BUNDLE = task('bundle', v.object({}), async (options: BundleOptions
   return { manifest, archive: archive.toString('base64') };
 });
 
-export async function bundle(options: BundleOptions & RoutedFlags, older?: OlderHost): Promise<number> {
+export async function bundle(options: BundleOptions & RoutedFlags): Promise<number> {
   const terminal = terminalFor(options);
-  if (originIn(process.env) !== undefined)
-    return await BUNDLE.run(options)
-      .then(jsonLine)
-      .then(() => EXIT.ok);
-  const file = bundleFile(options.output, (options.remote ?? older) && options.host);
-  const packing: ReturnType<typeof BUNDLE.run> =
-    older?.bundle() ?? BUNDLE.run(options, (path) => terminal.progress(`  collecting ${path}`));
+  const file = bundleFile(options.output, options.remote && options.host);
+  const packing = BUNDLE.run(options, (path) => terminal.progress(`  collecting ${path}`));
   const { manifest, archive } = await packing.finally(terminal.endProgress);
   const written = saveBundle(file, { manifest, archive: Buffer.from(archive, 'base64') });
   if (options.json === true) jsonDocument<'bundle'>(written);

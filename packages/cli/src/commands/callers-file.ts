@@ -1,5 +1,3 @@
-// A command from another host reads this host's copy of the caller's file, because `reknit up` reads that at its next start.
-import { originIn } from '@reknit/host/agent';
 import { invalidError } from '@reknit/operations/common';
 import { digestOfFile } from '@reknit/operations/fleet';
 import * as v from 'valibot';
@@ -8,7 +6,7 @@ export const CALLERS_FILE = v.object({ by: v.string(), file: v.exactOptional(v.s
 export type CallersFile = v.InferOutput<typeof CALLERS_FILE>;
 
 /** @throws OperationError */
-export function requireCallersFile({ file, digest = originIn(process.env)?.digest }: CallersFile): void {
+export function requireCallersFile({ file, digest }: CallersFile): void {
   if (file !== undefined && digest !== undefined && digest !== digestOfFile(file))
     throw invalidError(`this host has another ${file}`, 'copy the file to every host, and run the command again');
 }

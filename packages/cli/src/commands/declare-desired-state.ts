@@ -119,7 +119,6 @@ function addDown(program: ReknitCommand): void {
     .confirmsLoss()
     .addOption(new Option('--on-signal').hideHelp())
     .addOption(new Option('--fail-if-lost').hideHelp())
-    .addOption(new Option('--only <components>').conflicts('fleet').hideHelp())
     .addOption(new Option('--fleet', 'stop every host, and move nothing').conflicts('host'))
     .option('--dry-run', 'only show what would happen')
     .locates()

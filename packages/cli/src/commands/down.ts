@@ -1,6 +1,6 @@
 // `reknit down`: stops everything of a data directory in order, whether `reknit up` and the agent still run or not.
 
-import { isStopping, originIn } from '@reknit/host/agent';
+import { isStopping } from '@reknit/host/agent';
 import { takeSystemd } from '@reknit/host/systemd';
 import {
   announceStopping,
@@ -16,7 +16,7 @@ import { OperationError } from '@reknit/operations/common';
 import { type Route, routeOf } from '@reknit/operations/fleet';
 import { planStop } from '@reknit/operations/moves';
 import { withContainersSettled } from '@reknit/operations/settle-containers';
-import { dependenciesIn, type HostStop, stopComponents, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
+import { dependenciesIn, type HostStop, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
 import type { MoveStep } from '@reknit/recovery';
 import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
@@ -34,8 +34,6 @@ interface DownFlags extends RoutedFlags, ConfirmFlag {
   readonly fleet?: boolean;
   readonly handover?: boolean;
   readonly yes?: boolean;
-  /** The `down --fleet` of 0.3.0 sends this to each host, for each stage of its stop. */
-  readonly only?: string;
   /** The keeper of `up -d` got a stop signal, so nobody would read a refusal. */
   readonly onSignal?: boolean;
   /** The unit of a watch has no main process. systemd learns only from this command that all were killed, and then restarts it. */
@@ -54,8 +52,6 @@ export async function down(flags: DownFlags): Promise<number> {
   const { dataDir } = flags.remote?.declared ?? deployment;
   if (flags.failIfLost === true && !isStopping(dataDir) && !(await isAgentRunning(dataDir)))
     throw new OperationError(`the agent of ${dataDir} is gone, although nobody has stopped it`, 'see  reknit logs agent');
-  if (flags.only !== undefined && !flags.dryRun)
-    return await stopComponents(flags.remote ?? dataDir, flags.only.split(','), stoppedBy(flags)).then(() => EXIT.ok);
   const route = flags.fleet === true ? await routeOf(dataDir, { fleet: true }) : undefined;
   const result = await (route === undefined
     ? downHost({ ...deployment, dataDir }, deployment.dataDir, flags)
@@ -67,13 +63,11 @@ export async function down(flags: DownFlags): Promise<number> {
 
 type Result = Omit<Output<'down'>, 'format' | 'dataDir'>;
 
-const stoppedBy = (flags: DownFlags): string => `reknit down (${userName(flags)})`;
-
 /** @param ownDir the data directory on this machine, even if another host is to stop */
 async function downHost(deployment: ReturnType<typeof deploymentIn>, ownDir: string, flags: DownFlags): Promise<Result> {
   const { dryRun, remote, handover: handsOver = true } = flags;
   const { dataDir } = deployment;
-  const [terminal, site, by] = [terminalFor(flags), remote ?? dataDir, stoppedBy(flags)];
+  const [terminal, site, by] = [terminalFor(flags), remote ?? dataDir, `reknit down (${userName(flags)})`];
   const tell = (text: string): void => note(terminal, text);
   const stop = async (): ReturnType<typeof planStop> => {
     if (remote !== undefined) return { wasRunning: true, moves: await stopOtherHost(remote, { by, handsOver }, tell) };
@@ -97,7 +91,7 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, ownDir: str
   terminal.line(wasRunning ? done : `  Nothing runs in ${dataDir}.`);
   const warned = outages.length > 0 && { outages };
   if (dryRun) return { ...warned, wasRunning, moves, components: dependenciesIn(site) };
-  if (remote ?? originIn(process.env)) terminal.line('  To start it again, run  reknit up  on that host.');
+  if (remote !== undefined) terminal.line('  To start it again, run  reknit up  on that host.');
   return { ...warned, wasRunning, ...(moves.length > 0 && { moves }) };
 }
 

@@ -31,7 +31,7 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
   ]);
   if (rows.length > 0)
     printTable(terminal, ['revision', 'started', 'by', 'outcome', ...(hasReleases ? ['release'] : []), ''], rows);
-  else terminal.line(`  No history is recorded in ${found.dataDir}: its agent runs an older version.`);
+  else terminal.line(`  No history is recorded in ${found.dataDir}.`);
   for (const { revision, regressions = [] } of found.revisions)
     for (const { component, summary } of regressions) terminal.line(`  ${revision}: ${component}: ${summary}`);
   return EXIT.ok;

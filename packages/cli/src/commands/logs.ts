@@ -18,7 +18,6 @@ export interface LogsFlags extends RoutedFlags {
 const LINES_DEFAULT = 50;
 
 const NUMBER = v.exactOptional(v.number());
-/** Another host gets one name at a time, because an older one would ignore `others`. */
 const QUERY = v.object({
   name: v.optional(v.string()),
   others: v.optional(v.array(v.string())),

@@ -1,7 +1,6 @@
 // Runs a command on the hosts of the fleet that it is about, one after the other, and stops at the first failure.
 
 import { resolve } from 'node:path';
-import { OlderHost } from '@reknit/host/agent';
 import { directoryOfFile, findCluster, nearestDirectory, otherHostOfDatabase } from '@reknit/operations/cluster';
 import { orElse } from '@reknit/operations/common';
 import { digestOfFile, type Route, reach, readFromEach, routeOf } from '@reknit/operations/fleet';
@@ -11,8 +10,8 @@ import { createTerminal, printLine } from '../output/terminal.js';
 import { userName } from '../user-name.js';
 
 export interface Typed {
-  /** The command line after `reknit`. */
-  readonly words: readonly string[];
+  /** The first word after `reknit`. */
+  readonly command: string;
   /** Runs the command with other flags. */
   readonly action: (flags: object) => Promise<number>;
   readonly target: string | undefined;
@@ -25,14 +24,14 @@ export interface Typed {
 
 /** @returns the exit code, or undefined if the command is for this host alone */
 export async function runOnHosts(typed: Typed): Promise<number | undefined> {
-  const { words, target, database, isNearest, flags } = typed;
+  const { command, target, database, isNearest, flags } = typed;
   const host = flags.host ?? (database && (await otherHostOfDatabase(database)));
   const named = flags.data ?? (flags.file && (await directoryOfFile(flags.file)));
   const data = named ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
   const route = await routeOf(data, { ...flags, host, target });
   if (route === undefined) return undefined;
   // The name of an instance ends with a number, and that of a component never does.
-  const isRollout = ['apply', 'scale', 'rollback'].includes(words[0]!) || (words[0] === 'restart' && !/-\d+$/.test(target!));
+  const isRollout = ['apply', 'scale', 'rollback'].includes(command) || (command === 'restart' && !/-\d+$/.test(target!));
   const code =
     isRollout && route.hosts.length > 1
       ? await (await import('./apply.js')).rollOutInFleet(typed.action, route.own, { ...flags, data: data! })
@@ -40,18 +39,16 @@ export async function runOnHosts(typed: Typed): Promise<number | undefined> {
   return code ?? (await runInTurn(typed, route));
 }
 
-async function runInTurn({ words, action, database, flags }: Typed, route: Route): Promise<number> {
-  const file = (words[0] === 'apply' || words[0] === 'pages') && flags.file !== undefined ? resolve(flags.file) : undefined;
+async function runInTurn({ command, action, flags }: Typed, route: Route): Promise<number> {
+  const file = (command === 'apply' || command === 'pages') && flags.file !== undefined ? resolve(flags.file) : undefined;
   const origin = { by: `${userName()}@${route.own}`, digest: file && digestOfFile(file) };
   const run = async (host: string, isFollowed = false): Promise<number> => {
     const remote = await reach(route, host, { ...origin, isFollowed });
-    if (!(remote instanceof OlderHost)) return await action({ ...flags, ...(file && { file }), host, remote });
-    if (words[0] === 'bundle') return await (await import('./bundle.js')).bundle(flags, remote);
-    return await remote.typed(words, { file, component: database }, printLine);
+    return await action({ ...flags, ...(file && { file }), host, remote });
   };
-  if (words[0] === 'bundle') return await run(route.hosts[0]!);
+  if (command === 'bundle') return await run(route.hosts[0]!);
   if (flags.follow) process.stdout.once('error', () => process.exit(EXIT.ok));
-  if (words[0] === 'logs') return await readFromEach(route.hosts, run, { isEndless: flags.follow === true, onLine: printLine });
+  if (command === 'logs') return await readFromEach(route.hosts, run, { isEndless: flags.follow === true, onLine: printLine });
   const { line, paint } = createTerminal(flags.json === true ? process.stderr : process.stdout);
   for (const [at, host] of route.hosts.entries()) {
     const left = route.hosts.slice(at + 1);

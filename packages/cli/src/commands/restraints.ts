@@ -1,7 +1,7 @@
 // `reknit pause`, `resume` and `mode`: how much the engine may do, of one component or of everything. A pause always has an end:
 // one that is forgotten must not leave a cluster unhealed for good.
 import { setTimeout } from 'node:timers/promises';
-import { type AgentConnection, type AgentStatus, type ModeSetting, originIn, type PauseScope } from '@reknit/host/agent';
+import type { AgentConnection, AgentStatus, ModeSetting, PauseScope } from '@reknit/host/agent';
 import { askAgent, type ChangedRestraints, changeRestraints, readAgentConfig, siteOf } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { EXIT } from '../exit-codes.js';
@@ -37,7 +37,7 @@ async function restrain<Answer>(kind: 'set' | 'lift', target: string | undefined
   );
   const named = changed.status.subjects.filter(({ subject }) => changed.subjects.includes(subject));
   const away = named.filter(({ state }) => state === 'elsewhere');
-  if (away.length === 0 || flags.fleet === true || originIn(process.env) !== undefined) return changed;
+  if (away.length === 0 || flags.fleet === true) return changed;
   const where = away.map(({ subject, reason = 'is elsewhere' }) => `${subject} ${reason}`).join(', ');
   const text = `this changes no pause or mode on other hosts, and ${where}; ${howToReachOthers(flags)}`;
   if (kind === 'set' && away.length === named.length && flags.host === undefined) return { ...changed, shortfall: text };
@@ -63,7 +63,7 @@ export async function resume(target: string | undefined, flags: Flags): Promise<
   const none =
     obstacle === undefined && !isObserving ? `Automatic repairs are on: nothing is paused${here}.` : `Nothing is paused${here}.`;
   // A pause on another host can still hold back the failover of a database.
-  const isOneOfMany = host !== undefined && flags.fleet !== true && originIn(process.env) === undefined;
+  const isOneOfMany = host !== undefined && flags.fleet !== true;
   const others = isOneOfMany ? ` Other hosts keep their pauses; to end those, ${howToReachOthers(flags)}.` : '';
   return show({ pauses }, `${none}${others}`, flags, obstacle ?? shortfall);
 }

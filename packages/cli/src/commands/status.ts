@@ -129,8 +129,8 @@ function reportJson({
     ...(silentPid === undefined ? {} : { silentAgent: { pid: silentPid } }),
     plan: plan ?? null,
     upgrade: upgrade ?? null,
-    revision: agent?.declaration?.revision ?? null,
-    rollout: agent?.declaration?.rollout ?? null,
+    revision: agent?.declaration.revision ?? null,
+    rollout: agent?.declaration.rollout ?? null,
     releases: agent?.releases,
     backup: agent?.backup ?? null,
     pauses: agent?.pauses ?? [],
@@ -215,7 +215,7 @@ function show(terminal: Terminal, report: Report): void {
 
 const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
   [
-    ...drainedSentences(agent?.declaration?.rollout),
+    ...drainedSentences(agent?.declaration.rollout),
     agent?.unsharedRestraints,
     agent?.undeliveredPage,
     ...(agent?.pageWarnings ?? []),

@@ -135,15 +135,15 @@ function formatUptime(ms: number | undefined): string {
 
 /** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */
 export function subjectLines(paint: Paint, status: SubjectStatus, agent: AgentStatus): readonly string[] {
-  const { subject, state, reason, heldBy, escalated, summary = reason, next } = status;
+  const { subject, reason, heldBy, escalated, summary = reason, next } = status;
   const standing = standingAt(agent, status);
   if (standing === 'finished' && escalated === undefined) return [];
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
   // The condition of a unit or a container has told the rest.
   if (status.isOwned && heldBy === undefined) return [];
   const word = paintState(paint, standing);
-  // An older agent begins with the state's own name.
-  const text = summary.replace(new RegExp(`^(?:${standingOf(status)}|${state})(?:: |, )`), '');
+  // The word in front already names the state.
+  const text = summary.replace(new RegExp(`^${standingOf(status)}(?:: |, )`), '');
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
 }
 

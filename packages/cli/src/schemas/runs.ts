@@ -37,7 +37,7 @@ const EVENT = line('event', {
 const UP = v.variant('kind', [
   line('ready', {
     ...READY,
-    instances: v.optional(rows(INSTANCE, 'instances of declared components; missing in earlier versions')),
+    instances: v.optional(rows(INSTANCE, 'instances of declared components')),
   }),
   NOTE,
   EVENT,

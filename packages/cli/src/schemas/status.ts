@@ -75,10 +75,8 @@ const BACKUP = {
   snapshot: v.nullable(object(MOMENT, 'the newest snapshot, and when it was taken')),
   verified: v.nullable(object(MOMENT, 'the newest revision that was restored into a scratch member, and when')),
   problems: rows(PROBLEM),
-  suspected: v.optional(rows(PROBLEM, 'all current problems, also those too young for an incident; absent in earlier versions')),
-  confirmedAt: v.nullish(
-    number('when the destination, the key and the chain of files were last found in order; absent in earlier versions'),
-  ),
+  suspected: v.optional(rows(PROBLEM, 'all current problems, also those too young for an incident')),
+  confirmedAt: v.nullish(number('when the destination, the key and the chain of files were last found in order')),
 };
 
 const UPGRADE = {
@@ -136,14 +134,9 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   killSwitch: v.nullable(object(KILL_SWITCH, 'while the file is present the agent only observes; null: no agent answers')),
   openIncidents: rows({ id: text(), subject: text(), phase: PHASE }),
   plan: v.optional(PLAN),
-  backup: v.nullish(
-    object(BACKUP, 'the continuous backup; null if none is declared or no agent answers; absent in earlier versions'),
-  ),
+  backup: v.nullish(object(BACKUP, 'the continuous backup; null if none is declared or no agent answers')),
   upgrade: v.nullish(
-    object(
-      UPGRADE,
-      'an upgrade that is not finished: a member or an agent supports a higher level than the cluster uses; absent in earlier versions',
-    ),
+    object(UPGRADE, 'an upgrade that is not finished: a member or an agent supports a higher level than the cluster uses'),
   ),
-  instances: v.optional(rows({ ...INSTANCE, ...USAGE }, 'instances of declared components; missing in earlier versions')),
+  instances: v.optional(rows({ ...INSTANCE, ...USAGE }, 'instances of declared components')),
 });

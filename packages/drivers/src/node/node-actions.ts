@@ -179,7 +179,7 @@ interface Announcement {
 
 /**
  * Asks for the change by which a self-healing member is replaced too. The successor needs an announcement of its own if the member was
- * removed before, or an older version answers. Each change is applied once, even if it is repeated.
+ * removed before. Each change is applied once, even if it is repeated.
  */
 async function replaceMember(
   client: Client,

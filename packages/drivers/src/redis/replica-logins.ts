@@ -19,7 +19,7 @@ export const changeReplicaLogins = (users: readonly string[], password: string):
   ['CONFIG', 'SET', 'masterauth', sentFor(password)],
 ];
 
-/** A primary without an extent keeps no data on disk, or has an older agent. */
+/** A primary without an extent keeps no data on disk. */
 export const loginOfReplica = (dataset: string, password: string, { clearance }: Call): Login => ({
   user: replicationUser(dataset, clearance?.source?.extent && clearance.epoch),
   password: sentFor(password),

@@ -1,33 +1,29 @@
 // A client of an agent, whatever carries its commands. `call` takes every entry of commands/table.ts, which also documents them. The
-// other methods are shorthands that programs know from earlier versions, and a new command needs none.
+// other methods are shorthands, and a new command needs none.
 
 import { deferred } from '@reknit/base';
-import { codeAndValues, means } from '@reknit/base/codes';
+import { codeAndValues, means, say } from '@reknit/base/codes';
 import type { PageSpec } from '@reknit/config';
 import type { ExistingEtcd } from '@reknit/drivers';
 import type { EngineEvent, MemberAnswers } from '@reknit/recovery';
-import { AgentError, detailOf } from './agent-error.js';
+import { AgentError } from './agent-error.js';
 import type { Caller } from './commands/entry.js';
 import { type CommandTarget, openSession } from './commands/session.js';
 import type { CommandKind, InputOf, ResultOf } from './commands/table.js';
-import type { FromAgent } from './control-protocol.js';
+import { type FromAgent, PROTOCOL } from './control-protocol.js';
 
 interface Transport {
   send(request: { readonly id: number; readonly command: { readonly kind: string } }): void;
   close(): void;
 }
 
-/** Every version knows these, so `command.unknown` is about their arguments. */
-const OF_FIRST_VERSION: ReadonlySet<string> = new Set([
-  ...['status', 'incidents', 'incident', 'why', 'subscribe', 'planned-stop', 'restart', 'mend'],
-  ...['approve', 'reject', 'acknowledge', 'mode', 'pause', 'resume', 'stop-all'],
-]);
-
 /** Matches answers with requests. Its transport tells it of each message and of the end. */
 export class AgentClient {
   readonly ended = deferred();
   readonly transport: Transport;
   onEvent: ((event: EngineEvent) => void) | undefined;
+  /** What the agent has named in its greeting. */
+  protocol: number | undefined;
   readonly #pending: Map<number, (answer: FromAgent | undefined) => void> = new Map();
   #nextId = 1;
   #isOpen = true;
@@ -73,24 +69,33 @@ export type ModeSetting = PauseScope & Options<'mode'>;
 export interface AgentConnection extends ReturnType<typeof connectionOf> {}
 
 const OPERATOR = 'operator';
-const hasFormat = (spec: PageSpec): boolean => 'format' in spec;
+
+/** An agent judges goals since 0.7.0. This one has no parts, so it is reached at once. */
+const EMPTY_GOAL = { aim: { kind: 'start', subjects: [] }, spentMs: 0, idleMs: 0, parts: [] };
+
+/** An agent before 0.7.0 would accept many commands, and ignore what it does not know of them. @throws AgentError */
+async function requireSupported(client: AgentClient, name: string): Promise<void> {
+  try {
+    await client.request('goal', { goal: EMPTY_GOAL });
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== 'refused' || means(error.detail, 'command.still-starting')) throw error;
+    throw new AgentError('too-old', say('command.agent-too-old', { agent: name }));
+  }
+}
 
 export function connectionOf(client: AgentClient, name: string) {
-  const outdated = (unknown: string): AgentError =>
-    new AgentError('outdated', `the agent (${name}) is of an older version, which does not know ${unknown}`);
-  /** @throws AgentError 'refused', 'outdated' or 'lost' */
-  const call = <Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> =>
-    client.request<ResultOf<Kind>>(kind, input).catch((error: Error) => {
-      throw means(detailOf(error), 'command.unknown') && !OF_FIRST_VERSION.has(kind) ? outdated('this command') : error;
-    });
-  async function checkPages(pages: readonly PageSpec[]): Promise<readonly string[]> {
-    const { problems, knowsFormats } = await call('check-pages', { pages });
-    // An older agent would accept the field and send its own JSON.
-    if (knowsFormats !== true && pages.some(hasFormat)) throw outdated('page formats');
-    return problems;
+  let isSupported = client.protocol !== undefined;
+  /** @throws AgentError 'refused', 'too-old' or 'lost' */
+  async function call<Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> {
+    if (!isSupported) await requireSupported(client, name);
+    isSupported = true;
+    return await client.request(kind, input);
   }
   return {
     call,
+    /** Sends one of the commands of a stop, which also work with an agent that is too old for everything else. */
+    callToStop: <Kind extends 'status' | 'stop-all'>(kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> =>
+      client.request(kind, input),
     /** Resolves once the connection has ended, whoever ended it. */
     closed: client.ended.promise,
     close: client.transport.close,
@@ -129,11 +134,8 @@ export function connectionOf(client: AgentClient, name: string) {
     copies: (component: string) => call('copies', { component }),
     chooseCopy: (choice: InputOf<'choose-copy'>) => call('choose-copy', choice),
     useStore: async (store: ExistingEtcd): Promise<void> => void (await call('use-store', { store })),
-    checkPages,
-    async testPages(by: string, pages?: readonly PageSpec[]): Promise<ResultOf<'test-pages'>> {
-      if (pages?.some(hasFormat)) await checkPages(pages);
-      return await call('test-pages', { by, pages });
-    },
+    checkPages: async (pages: readonly PageSpec[]) => (await call('check-pages', { pages })).problems,
+    testPages: (by: string, pages?: readonly PageSpec[]) => call('test-pages', { by, pages }),
     logInToDashboard: (by: string, access: 'act' | 'read') => call('dashboard', { by, access }),
     stopAll: async (by = OPERATOR) => (await call('stop-all', { by })).outcomes,
   };
@@ -150,5 +152,6 @@ export function connectInProcess(agent: CommandTarget & { readonly pid: number }
     client.onClose();
   };
   const client: AgentClient = new AgentClient({ send: ({ id, command }) => void session.answer(id, copy(command)), close });
+  client.protocol = PROTOCOL;
   return connectionOf(client, `pid ${agent.pid}`);
 }

@@ -122,10 +122,9 @@ export async function createAgentDriver(
     ...target,
     runtime,
     secret,
-    host,
     dataDir,
     // The agent is `reknit agent`, so its script is the command's.
-    reknit: [process.execPath, ...process.argv.slice(1, 2)],
+    script: process.argv[1] ?? '',
     names: () => names(host),
     testify: (question) =>
       Object(question).kind === 'declared-passwords'

@@ -2,7 +2,7 @@ import { messageOf } from '@reknit/base';
 import { type Said, said, textOf, type Wording } from '@reknit/base/codes';
 
 export type AgentErrorCode =
-  'bad-config' | 'already-running' | 'not-running' | 'not-authenticated' | 'refused' | 'outdated' | 'lost';
+  'bad-config' | 'already-running' | 'not-running' | 'not-authenticated' | 'refused' | 'takes-no-commands' | 'too-old' | 'lost';
 
 /** An operational fault of the agent or of the connection to it. The message names the cause and the cure. */
 export class AgentError extends Error {

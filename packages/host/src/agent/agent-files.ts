@@ -18,7 +18,7 @@ export interface AgentFile {
   readonly process: ProcessIdentity;
   readonly address: string;
   readonly secretFile: string;
-  /** The agent follows a rotation of the secret. Older agents read the file only at their start. */
+  /** The agent follows a rotation of the secret. A command of 0.7.0 rotates none without this. */
   readonly followsSecret?: boolean;
   /** The URL at which it served its metrics. */
   readonly metricsUrl?: string;

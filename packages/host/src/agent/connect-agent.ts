@@ -30,11 +30,12 @@ export function connectAgent(dataDir: string, network: Network = createNodeNetwo
       onMessage = onProof;
       send({ challenge, proof: prove(secret, 'client', message.challenge) });
     };
-    const onProof = ({ proof }: FromAgent): void => {
+    const onProof = ({ proof, protocol }: FromAgent): void => {
       if (!proves(secret, 'agent', challenge, proof)) {
         reject(new AgentError('not-authenticated', OTHER_SECRET));
         return session.close();
       }
+      client.protocol = protocol;
       session.frameBytesMax = MAX_FRAME_BYTES;
       onMessage = (message) => client.onMessage(message);
       resolve(connectionOf(client, `pid ${file.process.pid}`));

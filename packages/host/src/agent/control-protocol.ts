@@ -1,7 +1,7 @@
 // The protocol of an agent's control socket has one JSON text per frame. Both ends prove that they know the cluster's
 // secret, each over the other's fresh challenge, before the first command.
 //
-//   agent → {challenge}    client → {challenge, proof}    agent → {proof} or {error}, and closes
+//   agent → {challenge}    client → {challenge, proof}    agent → {proof, protocol} or {error}, and closes
 //   client → {id, command}    agent → {id, result} or {id, error}    agent → {event}, once subscribed
 //
 // commands/table.ts lists the commands.
@@ -11,6 +11,9 @@ import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/recovery';
 
+/** The version of the commands, which an agent names before the first one. Agents up to 0.7.0 name none. */
+export const PROTOCOL = 1;
+
 export interface ToAgent {
   readonly challenge?: string;
   readonly proof?: string;
@@ -19,6 +22,7 @@ export interface ToAgent {
 }
 
 export interface FromAgent extends Omit<ToAgent, 'command'>, Coded {
+  readonly protocol?: number;
   readonly result?: unknown;
   readonly error?: string;
   readonly event?: EngineEvent;

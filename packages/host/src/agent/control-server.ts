@@ -4,7 +4,7 @@
 import { acceptedSecrets, type ClusterSecret } from '@reknit/base';
 import { type Clock, MAX_FRAME_BYTES, type Network, type Session, type SessionHandlers } from '@reknit/runtime';
 import { type CommandSession, type CommandTarget, openSession } from './commands/session.js';
-import { decodeFrame, encodeFrame, type FromAgent, newChallenge, prove, proves } from './control-protocol.js';
+import { decodeFrame, encodeFrame, type FromAgent, newChallenge, PROTOCOL, prove, proves } from './control-protocol.js';
 
 /** This is enough for the people and scripts of one machine. */
 const SESSIONS_MAX = 64;
@@ -53,7 +53,7 @@ function serveClient(session: Session, open: Set<Session>, options: ControlServe
     deadline.cancel();
     session.frameBytesMax = MAX_FRAME_BYTES;
     commands = openSession(options, 'socket', send);
-    send({ proof: prove(secret, 'agent', message.challenge) });
+    send({ proof: prove(secret, 'agent', message.challenge), protocol: PROTOCOL });
   }
 
   send({ challenge });

@@ -125,7 +125,7 @@ const NOBODY = '0';
 /** It counts ticks since boot. */
 const deadlineOf = (leftMs: Millis): number => Math.max(0, Math.floor((sinceBootMs() + leftMs) / TICK_MS));
 
-/** The watchdog of an older agent reads only the first line as its deadline, and takes the second for a mark that nothing has. */
+/** The first line has the whole seconds, and the second line the rest. */
 const deadlineLines = (ticks: number): readonly string[] => [
   `${Math.floor(ticks / 100)}`,
   `hundredths=${String(ticks % 100).padStart(2, '0')}`,

@@ -1,7 +1,6 @@
 export type { PageSpec } from '@reknit/config';
 export { type BackupSettings, isInS3 } from '@reknit/config';
 export {
-  advanceGoal,
   type Change,
   currentStep,
   describeWait,
@@ -73,8 +72,7 @@ export { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export type { AgentPlatform } from './platform.js';
-export { OlderHost, type Origin, originIn, type RemoteCommand } from './remote/arguments.js';
-export { addressesIn, askForNames, declarationOf, type Peer, peerAt } from './remote/run-on-host.js';
+export { addressesIn, askForNames, type Peer, peerAt } from './remote/run-on-host.js';
 export {
   addressIn,
   clientUrl,

@@ -1,4 +1,4 @@
-// Lets a new agent take the place of a running one, which may have any older version. The programs keep running.
+// Lets a new agent take the place of a running one. The programs keep running.
 //
 // It announces itself as the watchdog does before that replaces a hung agent. The old keeper then ends, and a `reknit up` in the
 // foreground waits for it, so neither starts the old version again.
@@ -22,7 +22,7 @@ const VERSION = v.object({ process: PROCESS_IDENTITY, release: v.string(), knows
 const OLDER_COMMAND = v.object({ process: PROCESS_IDENTITY, knows: v.number() });
 export type AgentVersion = Omit<v.InferOutput<typeof VERSION>, 'process'>;
 
-/** The third word of a successor that comes for an upgrade. Older versions read only the first two. */
+/** The third word of a successor that comes for an upgrade. */
 const FOR_UPGRADE = 'upgrade';
 const POLL_MS: Millis = 10;
 /** An agent hands its primaries over before it exits. One that takes longer is killed, which its programs survive as well. */
@@ -42,7 +42,7 @@ export function noteVersion(dataDir: string, process: ProcessIdentity, version: 
   attempt(() => replaceSmallFile(pathOf(dataDir, 'version.json'), JSON.stringify({ process, ...version }), ' '));
 }
 
-/** Returns undefined for an agent up to 0.5.0. */
+/** Returns undefined if this agent has noted none. */
 export function readVersion(dataDir: string, { pid, startTime }: ProcessIdentity): AgentVersion | undefined {
   const noted = readJson(VERSION, () => readFileSync(pathOf(dataDir, 'version.json'), 'utf8'));
   return noted?.process.pid === pid && noted.process.startTime === startTime ? noted : undefined;

@@ -101,7 +101,7 @@ export class FleetLogs {
     const { ageMs = Number.POSITIVE_INFINITY } = engine.evidence()?.hosts.find(({ name }) => name === host) ?? {};
     if (ageMs > FRESH_MS) throw new Error('its agent does not report');
     const lines = await (await routeOf(config.dataDir, { host }))?.ask(host, (peer) => peer.call('log-lines', { query }));
-    if (lines === undefined) throw new Error('its agent is older; use the dashboard there');
+    if (lines === undefined) throw new Error('it cannot be asked; use the dashboard there');
     return lines;
   }
 

@@ -1,13 +1,6 @@
 // Checks an action, and carries it out here or on the hosts that have its target: one after the other, until the first failure.
 
-import {
-  type DashboardSources,
-  OlderHost,
-  type Operation,
-  type PrepareAction,
-  type Progress,
-  type Work,
-} from '@reknit/host/agent';
+import type { DashboardSources, Operation, PrepareAction, Progress, Work } from '@reknit/host/agent';
 import * as v from 'valibot';
 import { followOperation } from '../cluster/agent/follow.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
@@ -95,13 +88,9 @@ async function runInTurn(route: Route, action: Action, actor: Actor): Promise<Pr
 
 /** Starts the action as an operation of another agent, and follows that to its end. */
 async function runOn(route: Route, host: string, action: Action, actor: Actor): Promise<Progress> {
-  const { by, isFollowed, report } = actor;
+  const { by, isFollowed } = actor;
   const operation = await route.ask(host, (peer) => peer.call('act', { action, by, isFollowed }));
-  if (operation !== undefined) return await followOn(route, host, operation, actor);
-  const older = new OlderHost((command) => route.run(host, command), { by, isFollowed });
-  const failure = await older.act(action, targetOf(action)!, (message) => report({ message }));
-  if (failure !== undefined) throw new Refused('refused', failure);
-  return { message: `the action "${action.kind}" has succeeded` };
+  return await followOn(route, host, operation, actor);
 }
 
 async function followOn(route: Route, host: string, operation: Operation, { report }: Actor): Promise<Progress> {

@@ -88,7 +88,7 @@ export class Executor {
   async #deploy(stage: 'both' | 'final'): Promise<void> {
     await this.#waitFor('short', async (seen) => {
       for (const host of seen.roster.hosts.filter(({ name }) => reportOf(seen, name) !== undefined))
-        if ((await this.#peer(host).call('roster', {}))?.id !== seen.roster.id)
+        if ((await this.#peer(host).call('roster', {})).id !== seen.roster.id)
           return `${host.name} has not applied the list of hosts`;
       return whyChanging(seen);
     });
@@ -119,12 +119,7 @@ export class Executor {
   async #requireRunnable(added: RosterHost): Promise<void> {
     let obstacles: readonly string[] = [];
     await this.#waitFor('short', async () => {
-      const answer = await this.#peer(added)
-        .call('obstacles', {})
-        .catch((error: unknown) => {
-          if (!(error instanceof AgentError) || error.code !== 'outdated') throw error;
-        });
-      obstacles = answer ?? [];
+      obstacles = await this.#peer(added).call('obstacles', {});
       return undefined;
     });
     if (obstacles.length > 0) throw new OperationError(`host ${added.name} ${obstacles.join('; it ')}`, 'correct that there');

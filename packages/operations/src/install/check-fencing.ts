@@ -9,7 +9,6 @@ export async function checkFencing(hosts: readonly PlannedHost[], configDir: str
   for (const { host, plan } of hosts) {
     if (plan.program !== 'upgrade' || !mayHaveToFence(host.name, host.machine.facts.yaml ?? '', configDir)) continue;
     const ended = await host.reknit(['upgrade', '--check'], { home: 'next' });
-    // The tarball of an older version does not know the flag, and exits with 2.
     if (ended.code === 1) throw new HostError(host.name, failureOf(ended), 'nothing was changed');
   }
 }

@@ -122,7 +122,7 @@ async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted?: string): Promi
 export const allInstalled = async (ssh: Ssh, folder: FleetFolder, dir: string): Promise<readonly RemoteHost[]> =>
   (await Promise.all(folder.machines.map((machine) => openHost(ssh, folder, dir, machine)))).flat();
 
-/** Every host gets the file, for its next start and because older agents read their own copy. It counts only once it is deployed. */
+/** Every host gets the file, for its next start. It counts only once it is deployed. */
 export async function applyThrough(
   runner: RemoteHost,
   hosts: readonly RemoteHost[],

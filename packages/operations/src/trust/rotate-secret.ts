@@ -11,10 +11,9 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { SECRET_ID_BYTES, SECRET_ID_TEXT } from '@reknit/base';
-import { nextSecretPath, previousSecretPath, readAgentFile, readSecret, SECRET_CACHE_MS } from '@reknit/host/agent';
+import { nextSecretPath, previousSecretPath, readSecret, SECRET_CACHE_MS } from '@reknit/host/agent';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
-import { isAgentRunning } from '../cluster/agent/agent-launcher.js';
 import { type ClusterWithSecret, findClusterWithSecret, type SecretOptions } from '../cluster/deployment/cluster-secret.js';
 import { sync } from '../cluster/deployment/layout.js';
 import { getFrom } from '../cluster/store/connections.js';
@@ -101,14 +100,12 @@ async function takeStep(rotation: Rotation, step: Step): Promise<void> {
     case 'add':
       if (isSwitched(file))
         throw new OperationError('the last rotation is not finished', 'run  reknit secret rotate --step finish');
-      await requireFollowingAgent(rotation.cluster);
       await requireMembers(rotation, file, 'accepted', 'check that it has the same secret file');
       if (!existsSync(next)) changeFiles(file, () => writeBeside(file, next, randomBytes(SECRET_BYTES)));
       return;
     case 'switch':
       if (isSwitched(file)) return;
       if (!existsSync(next)) throw new OperationError(`there is no ${next}`, 'copy it from the host where  --step add  was run');
-      await requireFollowingAgent(rotation.cluster);
       await requireMembers(rotation, next, 'accepted', `copy ${next} to its host first`);
       return changeFiles(file, () => {
         writeBeside(file, previous, readSecret(file));
@@ -120,12 +117,6 @@ async function takeStep(rotation: Rotation, step: Step): Promise<void> {
       await requireMembers(rotation, file, 'current', 'run  reknit secret rotate --step switch  on its host first');
       return changeFiles(file, () => rmSync(previous, { force: true }));
   }
-}
-
-async function requireFollowingAgent({ dataDir }: ClusterWithSecret): Promise<void> {
-  if (dataDir === undefined || readAgentFile(dataDir)?.followsSecret === true) return;
-  if (await isAgentRunning(dataDir))
-    throw new OperationError('the agent runs a version that cannot change its secret', 'start the new version first');
 }
 
 /** Throws unless every member accepts, or uses, the secret in this file. */

@@ -1,5 +1,4 @@
-// Tests what this version needs of the machine. An older agent does not test its fencing watchdog, so without this the operator
-// would learn of a failure only from the new one.
+// Tests what this version needs of the machine. Without this the operator would learn of a failure only from the new agent.
 import { hostname } from 'node:os';
 import { whyFencingFails } from '@reknit/host/agent';
 import { createNodeRuntime, supervisionObstacle } from '@reknit/runtime/node';

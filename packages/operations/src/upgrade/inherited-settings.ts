@@ -1,5 +1,5 @@
 // The settings of a process that its children inherit beside the environment: the umask, the limits, the nice value, the processors and
-// the score for the OOM killer. The successor of an agent gets those of the old one, and not those of the shell that upgrades.
+// the score for the OOM killer. An agent that is started again after a failed upgrade gets those that it had, and not the shell's.
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
@@ -30,19 +30,10 @@ export function readSettings(pid: number): InheritedSettings {
   return Object.fromEntries(Object.entries(all).filter((entry): entry is [string, string] => Boolean(entry[1])));
 }
 
-/**
- * Gives this process the settings, so that the agent that it starts inherits them.
- * @returns a text for each that it has not got, because a lowered hard limit or priority can be raised only with privileges
- */
-export function adoptSettings(wanted: InheritedSettings): readonly string[] {
-  const differences = (): readonly (readonly [name: string, value: string, own: string])[] => {
-    const own = readSettings(process.pid);
-    return Object.entries(wanted).flatMap(([name, value]) =>
-      own[name] === value ? [] : [[name, value, own[name] ?? ''] as const],
-    );
-  };
-  for (const [name, value] of differences()) orElse(() => set(name, value), undefined);
-  return differences().map(([name, value, own]) => `${name} is ${own} instead of ${value}`);
+/** Gives this process the settings as far as it may, so that the agent that it starts inherits them. */
+export function adoptSettings(wanted: InheritedSettings): void {
+  const own = readSettings(process.pid);
+  for (const [name, value] of Object.entries(wanted)) if (own[name] !== value) orElse(() => set(name, value), undefined);
 }
 
 function set(name: string, value: string): void {

@@ -97,7 +97,7 @@ export function requireReplaceable(dataDir: string, agent: AgentProcess): void {
 
 /** The next agent would not learn the exit code of a job, and would run it again. */
 export function requireQuiet(dataDir: string, { declaration, subjects }: AgentStatus): void {
-  if (isUnderWay(declaration?.rollout))
+  if (isUnderWay(declaration.rollout))
     throw new OperationError('nothing was changed, because a rollout is under way', 'wait for it; see  reknit status');
   const jobs = readAgentConfig(dataDir)?.components?.filter(({ policy }) => policy.oneShot === true) ?? [];
   const running = subjects.find(({ subject, process }) => process !== undefined && jobs.flatMap(subjectsOf).includes(subject));
@@ -143,21 +143,11 @@ async function startSuccessor(dataDir: string, old: AgentProcess): Promise<Proce
   if (ownerOf(dataDir, old) === 'service') return undefined;
   const start = startOf(dataDir, old, [process.execPath, MAIN]);
   using connection = await findAgent(dataDir);
-  try {
-    if (connection !== undefined) return await connection.call('start-successor', start);
-  } catch (cause) {
-    if (!(cause instanceof AgentError)) throw cause;
-    if (cause.code !== 'outdated')
-      throw new OperationError(`the agent has started no successor: ${cause.message}`, 'see  reknit logs agent');
-  }
-  // An agent up to 0.6.0 cannot start its successor.
-  const lacking = adoptSettings(readSettings(old.process.pid));
-  if (lacking.length === 0) return startHere(dataDir, start);
-  if (isOfThisPath(old) && hasThisNode(old)) return undefined;
-  throw new OperationError(
-    `the agent was left alone, because its programs would get the settings of this shell: ${lacking.join(', ')}`,
-    'run the command in a shell like the one that started Reknit; it needs  prlimit  and  taskset  of util-linux',
-  );
+  if (connection === undefined) throw new OperationError('the agent does not answer', 'see  reknit logs agent');
+  return await connection.call('start-successor', start).catch((cause: unknown) => {
+    if (!(cause instanceof AgentError) || cause.code === 'too-old') throw cause;
+    throw new OperationError(`the agent has started no successor: ${cause.message}`, 'see  reknit logs agent');
+  });
 }
 
 /** It gets the environment and the directory of its predecessor, because programs inherit them. */

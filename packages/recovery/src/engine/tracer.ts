@@ -252,7 +252,7 @@ function placesOn(host: HostEvidence, hostCount: number): readonly ReportedPlace
   });
 }
 
-/** An older agent answers no question, but its report has the cause of an instance that fails. */
+/** An agent that does not answer may still have reported the cause of an instance that fails. */
 function fromReport({ report: { activity, rootCause }, isHeard }: ReportedPlace, absence: Said): Testimony {
   const state = isHeard && (activity === 'serving' || activity === 'impaired') ? 'passing' : 'failing';
   const cause = isHeard && rootCause?.chain === undefined ? rootCause : undefined;

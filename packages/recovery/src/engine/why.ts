@@ -38,12 +38,12 @@ export interface Why {
   readonly subject?: string;
   /** The situation in one sentence for each subject, or for the whole. */
   readonly now: readonly string[];
-  /** The same for people, without what the root causes say. An agent of an earlier version sends none. */
+  /** The same for people, without what the root causes say. It is absent if no agent answers. */
   readonly brief?: readonly string[];
   /** The decisions, oldest first. */
   readonly decisions: readonly Decision[];
   readonly incidents: readonly Incident[];
-  /** The conditions of the subject and their causes, or of the whole fleet. An agent of an earlier version sends none. */
+  /** The conditions of the subject and their causes, or of the whole fleet. */
   readonly conditions?: readonly HealthCondition[];
   readonly notices?: readonly SubjectNotice[];
   /** What holds back the repairs on this host. */

@@ -23,7 +23,7 @@ export interface SubjectStatus {
   readonly incident?: string;
   /** The incident that waits for a human: escalated, or its plan rejected. */
   readonly escalated?: string;
-  /** Its state, what holds it back and its incident, in one sentence. Agents of version 0.1 do not send it. */
+  /** Its state, what holds it back and its incident, in one sentence. */
   readonly summary?: string;
   /** The command that ends the first of `heldBy`, or tells more about it. */
   readonly next?: string;

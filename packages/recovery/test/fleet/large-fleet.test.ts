@@ -22,7 +22,7 @@ test.each([
   const questionsWith = (held: ReadonlySet<string>): number => {
     let questions = 0;
     const get = (): undefined => void questions++;
-    search({ places, held, open: held, epoch: 1, declarations: Object.assign(new Map(), { get }) });
+    search({ places, held, open: held, epoch: 1, ageMs: () => 0, declarations: Object.assign(new Map(), { get }) });
     return questions;
   };
   expect(questionsWith(new Set(HOSTS))).toBe(0);

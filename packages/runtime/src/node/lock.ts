@@ -2,7 +2,7 @@
 // one over, and a process whose disk hangs after SIGKILL still holds it, as it must: its last write may yet happen.
 //
 // On Linux it has two parts. A flock on the file excludes everybody who sees that file, such as another container. A bound name in the
-// abstract socket namespace excludes versions up to 0.3.0, and outlasts the removal of the file, but only within one network namespace.
+// abstract socket namespace outlasts the removal of the file, but only within one network namespace.
 // macOS and the BSDs have only the flock, and Windows has a named pipe. The content of the file only tells people who holds it.
 import { spawnSync } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';

@@ -9,7 +9,7 @@ export const CONDITIONS = {
     'its agent has not been heard for {age}; check the machine and the network, and that Reknit runs there with the same secret',
   'host.no-agent': 'no agent runs, so nothing is watched or repaired here; {advice}',
   'host.ok': 'its agent reports',
-  'host.older-agent': 'its agent is of an older version, which reports no conditions',
+  'host.no-report': 'its agent is heard, but has sent no report that this version can read',
   'host.start-again': 'start Reknit again as before',
   'host.stopped': 'it was stopped gracefully; start Reknit there again',
   'host.unheard':
@@ -104,7 +104,7 @@ export const CONDITIONS = {
   'backup.no-primary': 'it waits for a primary',
   'backup.no-runner': 'no agent runs it yet',
   'backup.no-store': 'it cannot run without the store',
-  'backup.not-on-primary': 'the primary, {name}, has an older version or runs without  backup:',
+  'backup.not-on-primary': 'the primary, {name}, runs without  backup:',
   'backup.nothing-stored': 'nothing is known to be stored yet',
   'backup.restorable': 'at most {seconds} s of writes are at risk; {proof}',
   'backup.unchecked': 'its destination has not been checked yet',

@@ -40,6 +40,8 @@ export const REFUSALS = {
   'command.still-starting': 'the agent is still starting; try again',
   'command.switchover-refused': '{reason}',
   'command.too-many-operations': '{count} operations are running already; try again later',
+  'command.agent-too-old':
+    'the agent ({agent}) is older than 0.7.0, and this version can only stop it: run  reknit down  on every host and start them again, or upgrade to 0.7.0 first',
   'command.unknown': 'unknown command, or one with wrong arguments',
   'command.unknown-component': 'no component "{name}" is known here; there are {known}',
   'command.unknown-host': 'there is no host "{host}" in the fleet; there are {known}',

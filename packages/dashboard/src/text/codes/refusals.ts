@@ -39,6 +39,8 @@ export const REFUSALS = {
   'command.still-starting': 'Agent 仍在启动，请重试',
   'command.switchover-refused': '{reason}',
   'command.too-many-operations': '已有 {count} 项操作在运行，请稍后重试',
+  'command.agent-too-old':
+    'Agent（{agent}）的版本早于 0.7.0，当前版本只能将其停止：请在每台主机上运行  reknit down  后重新启动，或先升级到 0.7.0',
   'command.unknown': '未知命令，或参数有误',
   'command.unknown-component': '这里没有组件“{name}”；现有 {known}',
   'command.unknown-host': '集群中没有主机“{host}”；现有 {known}',

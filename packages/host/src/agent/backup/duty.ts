@@ -39,7 +39,7 @@ interface SharedReport extends Pick<BackupReport, 'to' | 'encrypted' | 'snapshot
   /** The kinds of all problems, and of those that have an incident. */
   readonly suspected: readonly ProblemKind[];
   readonly lasting: readonly ProblemKind[];
-  /** All problems with their texts. Earlier versions send neither this field nor the next. */
+  /** All problems with their texts. */
   readonly details?: readonly BackupProblem[];
   /** A wall-clock time, or `now` while the evidence is at most `CONFIRMED_MS` old. */
   readonly confirmedAt?: number | 'now' | null;

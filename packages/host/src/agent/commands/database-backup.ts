@@ -66,6 +66,6 @@ export const DATABASE_BACKUP_COMMANDS = {
       })),
   }),
   'restore-database': RESTORE,
-  // An agent of 0.3.0 would ignore `from` and `history`, and restore something else. It refuses this name.
+  // A command of 0.7.0 uses this name if the request has `from` or `history`.
   'restore-database-from': RESTORE,
 };

@@ -34,7 +34,7 @@ export const anyObject = field<object>(v.object({}));
 
 /** The code of an object's main text. */
 export const CODED = {
-  code: v.optional(text('stable, and listed in docs/reference/codes.md; an older agent sends none')),
+  code: v.optional(text('stable, and listed in docs/reference/codes.md')),
   values: v.optional(v.record(v.string(), v.unknown()) as Schema<NonNullable<Coded['values']>>),
 };
 /** The code of another text, in the field `coded`. */

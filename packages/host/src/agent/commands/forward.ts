@@ -3,7 +3,7 @@
 import { say } from '@reknit/base/codes';
 import { FRESH_MS, type HealthEvidence } from '@reknit/recovery';
 import { AgentError, detailOf } from '../agent-error.js';
-import { declarationOf, type Peers } from '../remote/run-on-host.js';
+import type { Peers } from '../remote/run-on-host.js';
 import type { AgentParts, CommandEntry } from './entry.js';
 
 export type Named = Partial<Record<'subject' | 'component' | 'id' | 'by', string>>;
@@ -35,7 +35,6 @@ export async function forward(
   { peerOf, config }: AgentParts & Peers,
 ): Promise<unknown> {
   try {
-    if ((await declarationOf(peerOf(host))) === undefined) throw new Error('its agent is older; send the command there');
     return await peerOf(host).call(kind as never, { ...input, by: `${input.by}@${config.gossip?.host}` } as never);
   } catch (error) {
     throw new AgentError('refused', say('command.forwarded', { host, reason: detailOf(error) }));

@@ -30,13 +30,12 @@ export interface AgentStatus extends EngineStatus {
   readonly dashboardUrl?: string | undefined;
   /** The etcd that holds its records. If it is absent, the nodes' keyspace `_system` holds them. */
   readonly store?: readonly string[];
-  /** Its revision and its latest rollout. Agents of version 0.1 do not send it. */
-  readonly declaration?: RolloutReport;
-  /** Agents of version 0.3 and earlier do not send it. */
+  /** Its revision and its latest rollout. */
+  readonly declaration: RolloutReport;
   readonly releases?: readonly CurrentRelease[];
   /** It is absent unless a backup is declared. */
   readonly backup?: BackupReport | undefined;
-  /** It is absent unless it was asked for. Agents of earlier versions never send it. */
+  /** It is absent unless it was asked for. */
   readonly evidence?: HealthEvidence | undefined;
 }
 
@@ -91,7 +90,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   nextOn: v.optional(text('the host on which to type it, if that is another one')),
   outage: mark('the store or a service serves nobody'),
   refusesWrites: mark('the store, a keyspace or a database serves reads, but refuses writes'),
-  expected: mark('nobody is paged: a maintenance, a graceful stop, a start, or an older agent'),
+  expected: mark('nobody is paged: a maintenance, a graceful stop or a start'),
   isStopped: mark('every instance was stopped on request'),
   causedBy: v.optional(text('the id of the condition that explains this one')),
   rootCause: v.optional(ROOT_CAUSE),

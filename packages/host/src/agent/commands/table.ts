@@ -318,6 +318,7 @@ export const COMMANDS = {
   /** Returns a sentence for each variable or file of these entries that the agent cannot use. It sends nothing. */
   'check-pages': query({
     input: v.object({ pages: PAGES }),
+    // A command of 0.7.0 refuses page formats without `knowsFormats`.
     result: v.object({ problems: texts(), knowsFormats: v.optional(flag()) }),
     handle: async (input, { pages }) => ({ problems: await pages.findProblems(parsePages(input.pages)), knowsFormats: true }),
   }),

@@ -105,7 +105,7 @@ export class FleetRollouts {
     this.#requireOn();
     const other = this.#hosts().find(({ isHeard, report }) => isHeard && report?.stamp === undefined);
     if (other !== undefined && request.kind !== 'cancel')
-      return { loop: `the agent of host ${other.name} is older, or was started without  fleet.remoteCommands` };
+      return { loop: `the agent of host ${other.name} was started without  fleet.remoteCommands` };
     for (const deadline = clock.now() + CONTROLLER_WITHIN_MS; clock.now() < deadline; await sleep(clock, ASK_AGAIN_MS)) {
       const reply = (await this.lead(request)) ?? (await this.#forward(request));
       if (reply !== undefined) return reply;
@@ -149,7 +149,7 @@ export class FleetRollouts {
     const host = gossip.members.find(({ name }) => name === controller?.observer)?.host;
     if (host === undefined) return undefined;
     try {
-      return (await this.#call(host, 'fleet-change', { request }))?.reply;
+      return (await this.#call(host, 'fleet-change', { request })).reply;
     } catch (error) {
       if (error instanceof AgentError && error.code !== 'refused') return undefined;
       throw error;
@@ -158,12 +158,11 @@ export class FleetRollouts {
 
   async #order<Order extends HostOrder>(host: string, order: Order): Promise<HostAnswers[Order['kind']]> {
     const answer = await (host === this.#host ? this.answer(order) : this.#call(host, 'fleet-order', { order }));
-    if (answer === undefined) throw new AgentError('outdated', 'its agent is older');
     // The follower gives each kind of order the answer that `HostAnswers` names for it.
     return answer as HostAnswers[Order['kind']];
   }
 
-  #call<Kind extends CommandKind>(host: string, kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind> | undefined> {
+  #call<Kind extends CommandKind>(host: string, kind: Kind, input: InputOf<Kind>): Promise<ResultOf<Kind>> {
     const { clock } = this.#platform.runtime;
     const [answer, silence] = [this.#parts.peerOf(host).call(kind, input), deferred<never>()];
     const check = (): void => {

@@ -1,5 +1,5 @@
 // `agent/history.json`, the last revisions of the declaration with their outcomes, and the releases. No repair reads it, so
-// an agent works without it. It is a file of its own, because `reknit up` and older agents rewrite the configuration.
+// an agent works without it. It is a file of its own, because `reknit up` rewrites the configuration.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';

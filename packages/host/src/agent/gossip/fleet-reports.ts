@@ -26,7 +26,7 @@ export class FleetReports {
   }
 
   /**
-   * @param health undefined if the sender is of an older version
+   * @param health undefined if the sender has no report yet, or one that this version cannot read
    * @returns whether the report must be passed on at once, because hosts agree on a page within less than the time between two reports
    */
   note(from: string, health: HealthViews | undefined, travelMs: Millis): boolean {

@@ -28,9 +28,9 @@ export interface Views {
   /** The subjects that the sender supervises. */
   readonly owns: readonly Owned[];
   readonly reports: readonly { readonly subject: string; readonly vote: WitnessVote; readonly ageMs: number }[];
-  /** Older versions neither write nor read it. `healthIn` checks it, so that a report of a later version does not end the session. */
+  /** `healthIn` checks it, so that a report of a later version does not end the session. */
   readonly health?: unknown;
-  /** It is absent if the sender takes no roster, as an older version does. */
+  /** It is absent if the sender takes no roster. */
   readonly roster?: RosterStamp | undefined;
 }
 
@@ -39,13 +39,15 @@ export type GossipMessage =
   | { readonly kind: 'roster'; readonly roster: Roster }
   | { readonly kind: 'views'; readonly views: Views };
 
-/** A message as it travels. `sender` is the address of an agent that takes receipts; older versions neither write nor read it. */
-type SentMessage = GossipMessage & { readonly sender?: unknown };
+/** A message as it travels. `sender` is the address of its agent. */
+type SentMessage = GossipMessage & { readonly sender: string };
 
 /** A message takes about 200 bytes per agent, so this leaves room. */
 const MESSAGE_BYTES_MAX = 1024 * 1024;
 /** The most subjects that one agent may supervise. */
 export const SUBJECTS_MAX = 256;
+
+const SENT = v.object({ sender: v.string() });
 
 export const encodeMessage = (message: SentMessage): Uint8Array => utf8Encode(JSON.stringify(message));
 
@@ -53,7 +55,7 @@ export const encodeMessage = (message: SentMessage): Uint8Array => utf8Encode(JS
 export function decodeMessage(payload: Uint8Array): SentMessage | undefined {
   if (payload.length > MESSAGE_BYTES_MAX) return undefined;
   const value: unknown = attempt(() => JSON.parse(utf8Decode(payload)));
-  return v.is(MESSAGE, value) ? value : undefined;
+  return v.is(MESSAGE, value) && v.is(SENT, value) ? value : undefined;
 }
 
 /** This is the largest size of a SWIM group. */

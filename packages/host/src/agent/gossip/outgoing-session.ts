@@ -26,8 +26,6 @@ const UNUSED_AFTER_MS = 60_000;
 interface Established {
   readonly session: Session;
   readonly sealer: Sealer;
-  /** This is false until the first receipt arrives, because an older version sends none. */
-  sendsReceipts: boolean;
   /** This timer runs while a receipt is awaited. */
   silence: Timer | undefined;
 }
@@ -73,9 +71,9 @@ export class OutgoingSession {
   }
 
   #transmit(established: Established, payload: Uint8Array): void {
-    const { session, sealer, sendsReceipts } = established;
+    const { session, sealer } = established;
     if (session.bufferedBytes <= BUFFERED_BYTES_MAX) session.send(sealer.seal(payload));
-    if (sendsReceipts) established.silence ??= this.#options.runtime.clock.after(SILENT_AFTER_MS, () => this.dial());
+    established.silence ??= this.#options.runtime.clock.after(SILENT_AFTER_MS, () => this.dial());
   }
 
   #greet(session: Session): SessionHandlers {
@@ -93,7 +91,6 @@ export class OutgoingSession {
   }
 
   #onReceipt(established: Established): void {
-    established.sendsReceipts = true;
     established.silence?.cancel();
     established.silence = undefined;
     this.#dialer.stop();
@@ -102,7 +99,7 @@ export class OutgoingSession {
   #establish(session: Session, sealer: Sealer): void {
     this.#dialer.keep(session);
     this.#endEstablished();
-    this.#established = { session, sealer, sendsReceipts: false, silence: undefined };
+    this.#established = { session, sealer, silence: undefined };
     const oldest = this.#options.runtime.clock.now() - WAITING_MS_MAX;
     for (const { payload, at } of this.#waiting.splice(0)) if (at >= oldest) this.#transmit(this.#established, payload);
     if (this.#attempts > 1) this.#options.onReconnected?.(this.#dialer.address);

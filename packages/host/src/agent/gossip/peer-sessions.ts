@@ -60,7 +60,7 @@ export class PeerSessions {
     this.#dialled.get(address)?.send(encodeMessage({ ...message, sender: this.#options.address }));
   }
 
-  /** The session may hang in a cut connection. Nothing else reveals that for an older version, which sends no receipts. */
+  /** The agent is suspected, so its session may hang in a cut connection. */
   redial(address: string): void {
     this.#dialled.get(address)?.dial();
   }
@@ -171,12 +171,11 @@ class Accepted implements SessionHandlers {
     state.timer = undefined;
     this.#session.frameBytesMax = MAX_FRAME_BYTES;
     const { sender, ...content } = message;
-    if (typeof sender === 'string' && this.sender === undefined) {
+    if (this.sender === undefined) {
       this.sender = sender;
       if (!this.#handlers.onIdentified(sender)) return;
     }
-    // An older version would end the session at a receipt.
-    if (this.sender !== undefined) this.#session.send([]);
+    this.#session.send([]);
     this.#options.onMessage(content);
   }
 

@@ -3,13 +3,13 @@
 // No password leaves its host. Each agent answers with a slow digest under a salt that is new for each question, and sets what its own
 // env files declare. The question needs no `fleet.remoteCommands`, but an order to another host does.
 import { type Millis, messageOf, pollFor } from '@reknit/base';
-import { means, say } from '@reknit/base/codes';
+import { say } from '@reknit/base/codes';
 import type { ProcessComponent } from '@reknit/drivers';
 import { type Engine, FRESH_MS, type Peer as Instance } from '@reknit/recovery';
 import type { Runtime } from '@reknit/runtime';
 import * as v from 'valibot';
 import type { AgentConfig } from '../agent-config.js';
-import { AgentError, detailOf } from '../agent-error.js';
+import { AgentError } from '../agent-error.js';
 import type { OwnPasswords, Question, SetOrder } from './own-passwords.js';
 import { ANSWERED, type Answered, type Differing, type PasswordsReport } from './reports.js';
 
@@ -109,7 +109,7 @@ export class Passwords {
     question: Question & { readonly component: string },
   ): Promise<readonly Answered[]> {
     const hosts = [...new Set(instances.map(({ host }) => host))];
-    const replies = await Promise.all(hosts.map((host) => this.#answersOf(host, question).catch(whyUnanswered)));
+    const replies = await Promise.all(hosts.map((host) => this.#answersOf(host, question).catch(messageOf)));
     return instances.map(({ subject, host }): Answered => {
       const reply = replies[hosts.indexOf(host)]!;
       const answer = typeof reply === 'string' ? undefined : reply.find((each) => each.subject === subject);
@@ -155,9 +155,6 @@ export class Passwords {
     return differingIn(reached);
   }
 }
-
-const whyUnanswered = (error: unknown): string =>
-  means(detailOf(error), 'command.unknown') ? 'its agent is older' : messageOf(error);
 
 function obstacleIn(answers: readonly Answered[], force: boolean): string | undefined {
   const groups = groupsOf(answers).map((group) => group.map(labelOf).join(' and '));

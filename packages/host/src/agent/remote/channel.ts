@@ -1,10 +1,9 @@
 // The session on which a command runs on another host. It shares the agents' port, their TLS and their sealed frames.
 //
-//   caller → nonce and MARK    agent → nonce    agent → ready    and then one of
+//   caller → nonce and MARK    agent → nonce    agent → ready
 //   caller → call …, commands of the table    agent → result or error for each, events once subscribed, the output of a task
-//   caller → run, for older versions (arguments.ts)    agent → output …, exit
 //
-// An agent that takes no commands ends the session at the first frame, as older versions do, because its length is not a nonce's.
+// An agent that takes no commands ends the session at the first frame.
 // A session that opens with NAMES_MARK is open without `fleet.remoteCommands` too. Its only result is the names of the instances.
 // So is one with INQUIRY_MARK, which only has an instance examined (inquiries.ts).
 // The caller sends nothing before `ready` has proved the secret.
@@ -14,7 +13,6 @@ import { type Clock, MAX_FRAME_BYTES, type Session, type Timer } from '@reknit/r
 import * as v from 'valibot';
 import { CODED } from '../commands/fields.js';
 import { type End, NONCE_BYTES, type Nonces, Sealer } from '../gossip/seal.js';
-import { ORIGIN } from './arguments.js';
 
 export const MARK = 1;
 export const NAMES_MARK = 2;
@@ -25,20 +23,15 @@ export const opensCommand = (frame: Uint8Array): boolean =>
 
 export type Message = v.InferOutput<typeof MESSAGE>;
 
-/** Version 0.3.0 has one request in each session, and names no id. */
-export const ONLY_REQUEST = 1;
-const ID = v.optional(v.number(), ONLY_REQUEST);
 const MESSAGE = v.variant('kind', [
-  // Older agents take only arguments, and leave `takesCalls` out.
-  v.object({ kind: v.literal('ready'), takesCalls: v.optional(v.boolean()) }),
+  // A caller of 0.7.0 sends no call without `takesCalls`.
+  v.object({ kind: v.literal('ready'), takesCalls: v.optional(v.boolean()), protocol: v.optional(v.number()) }),
   v.object({ kind: v.literal('alive') }),
-  v.object({ kind: v.literal('call'), id: ID, command: v.unknown() }),
-  v.object({ kind: v.literal('result'), id: ID, result: v.unknown() }),
-  v.object({ kind: v.literal('error'), id: ID, text: v.string(), ...CODED }),
+  v.object({ kind: v.literal('call'), id: v.number(), command: v.unknown() }),
+  v.object({ kind: v.literal('result'), id: v.number(), result: v.unknown() }),
+  v.object({ kind: v.literal('error'), id: v.number(), text: v.string(), ...CODED }),
   v.object({ kind: v.literal('event'), event: v.any() }),
-  v.object({ kind: v.literal('run'), words: v.array(v.string()), origin: ORIGIN }),
-  v.object({ kind: v.literal('output'), stream: v.picklist(['stdout', 'stderr']), text: v.string() }),
-  v.object({ kind: v.literal('exit'), code: v.number() }),
+  v.object({ kind: v.literal('output'), stream: v.literal('stdout'), text: v.string() }),
 ]);
 
 const ALIVE_EVERY_MS = 2000;

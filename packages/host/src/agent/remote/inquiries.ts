@@ -1,4 +1,4 @@
-// How one agent has another examine an instance. An older agent ends such a session at its first frame.
+// How one agent has another examine an instance.
 import { say } from '@reknit/base/codes';
 import type { ClockReading, Engine } from '@reknit/recovery';
 import { type Inquiries, LEADS_MAX, type Testimony } from '@reknit/recovery/causes';

@@ -8,12 +8,12 @@ import type { TaskRequest } from '../commands/entry.js';
 
 export interface JobOptions {
   readonly dataDir: string;
-  readonly host: string;
-  /** The program and the script that start `reknit`. */
-  readonly reknit: readonly [string, ...string[]];
+  /** The script of the command `reknit`. */
+  readonly script: string;
 }
 
-export interface Job extends Readonly<Record<'stdout' | 'stderr', Readable | null>> {
+export interface Job {
+  readonly stdout: Readable;
   /** Resolves with the exit code, once all output is read. */
   readonly ended: Promise<number>;
   kill(): void;
@@ -21,13 +21,13 @@ export interface Job extends Readonly<Record<'stdout' | 'stderr', Readable | nul
 
 const HEAP_MB_MAX = 1024;
 
-export function startTask(task: TaskRequest, { dataDir, reknit }: JobOptions): Job {
-  const thread = new Worker(realpathSync(reknit.at(-1)!), {
+export function startTask(task: TaskRequest, { dataDir, script }: JobOptions): Job {
+  const thread = new Worker(realpathSync(script), {
     workerData: { task },
     env: { ...process.env, REKNIT_DATA: dataDir },
     resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
     stdout: true,
   });
   const ended = Promise.all([once(thread, 'exit'), once(thread.stdout, 'end')]).then(([[code]]) => code);
-  return { stdout: thread.stdout, stderr: null, ended, kill: () => void thread.terminate() };
+  return { stdout: thread.stdout, ended, kill: () => void thread.terminate() };
 }

@@ -1,20 +1,19 @@
 // Runs a command on another host of the fleet. It needs this host's configuration and secret, but not its agent.
 
 import { type ClusterSecret, deferred, type Millis } from '@reknit/base';
-import { codeAndValues, means } from '@reknit/base/codes';
+import { codeAndValues } from '@reknit/base/codes';
 import type { Network, Runtime } from '@reknit/runtime';
 import { createNodeRuntime, TlsError } from '@reknit/runtime/node';
 import { followSecretFile } from '../../secret-file.js';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentClient, type AgentConnection, connectionOf } from '../agent-connection.js';
-import { AgentError, detailOf } from '../agent-error.js';
+import { AgentError } from '../agent-error.js';
 import { readSecret } from '../agent-files.js';
 import { openClusterTls, secureNetwork } from '../agent-tls.js';
 import type { CommandKind, InputOf, ResultOf } from '../commands/table.js';
 import type { KnownNames } from '../desired/instance-names.js';
 import { NONCE_BYTES } from '../gossip/seal.js';
-import type { RemoteCommand } from './arguments.js';
-import { Channel, MARK, type Message, NAMES_MARK, ONLY_REQUEST } from './channel.js';
+import { Channel, MARK, type Message, NAMES_MARK } from './channel.js';
 
 export interface Dialler extends Pick<Runtime, 'clock' | 'random'> {
   readonly network: Network;
@@ -25,18 +24,14 @@ export interface Dialler extends Pick<Runtime, 'clock' | 'random'> {
 
 const READY_WITHIN_MS = 10_000;
 
+type OnOutput = (text: string) => void;
+
 /** Each request is a session of its own. @throws AgentError */
 export interface Peer {
-  /** Resolves with undefined, and has sent nothing, if the agent is an older one that takes only arguments. */
-  call<Kind extends CommandKind>(
-    kind: Kind,
-    input: InputOf<Kind>,
-    onOutput?: RemoteCommand['onOutput'],
-  ): Promise<ResultOf<Kind> | undefined>;
+  /** @param onOutput gets what a task prints */
+  call<Kind extends CommandKind>(kind: Kind, input: InputOf<Kind>, onOutput?: OnOutput): Promise<ResultOf<Kind>>;
   /** Opens a session for many calls and for events. */
   connect(): Promise<AgentConnection>;
-  /** @returns the exit code */
-  run(command: RemoteCommand): Promise<number>;
 }
 
 export interface Peers {
@@ -73,34 +68,24 @@ function diallerOf({ secretFile, tls, runtime }: FleetAccess): Dialler {
 export const peerOver = (caller: Dialler, address: string): Peer => ({
   async call(kind, input, onOutput) {
     using link = await openLink(caller, address, onOutput);
-    return link.takesCalls ? await link.client.request<ResultOf<typeof kind>>(kind, input) : undefined;
+    return await connectionOf(link.client, address).call(kind, input);
   },
   connect: async () => connectionOf((await openLink(caller, address)).client, address),
-  async run({ words, origin, onOutput }) {
-    using link = await openLink(caller, address, onOutput);
-    return await link.client.request('run', { words, origin });
-  },
 });
 
 /** Returns the addresses of all agents by host, in the order of the file. */
 export const addressesIn = ({ gossip }: AgentConfig): ReadonlyMap<string, string> =>
   new Map(Object.entries(gossip?.names ?? {}).map(([address, name]) => [name, address]));
 
-/** Returns undefined for an older agent, which takes most commands only as arguments. @throws AgentError */
-export const declarationOf = (peer: Peer): Promise<ResultOf<'declaration'> | undefined> =>
-  peer
-    .call('declaration', {})
-    .catch((error: Error) => (means(detailOf(error), 'command.unknown') ? undefined : Promise.reject(error)));
-
-type Link = Disposable & { readonly client: AgentClient; readonly takesCalls: boolean };
+type Link = Disposable & { readonly client: AgentClient };
 
 /** Resolves once the agent has proved the secret. */
-export function openLink(caller: Dialler, address: string, onOutput?: RemoteCommand['onOutput']): Promise<Link> {
+export function openLink(caller: Dialler, address: string, onOutput?: OnOutput): Promise<Link> {
   const { promise, resolve, reject } = deferred<Link>();
   const dialler = caller.random.bytes(NONCE_BYTES);
   let channel: Channel | undefined;
   const client = new AgentClient({
-    send: (call) => channel!.send(call.command.kind === 'run' ? (call.command as Message) : { kind: 'call', ...call }),
+    send: (call) => channel!.send({ kind: 'call', ...call }),
     close: () => session.close(),
   });
   const fail = (error: AgentError): void => {
@@ -111,15 +96,15 @@ export function openLink(caller: Dialler, address: string, onOutput?: RemoteComm
   const deadline = caller.clock.after(caller.readyWithinMs ?? READY_WITHIN_MS, () => fail(silent()));
   const onMessage = (message: Message | undefined): void => {
     if (message === undefined) return fail(new AgentError('not-authenticated', 'it has another secret'));
-    if (message.kind === 'output') onOutput?.(message.stream, message.text);
+    if (message.kind === 'output') onOutput?.(message.text);
     if (message.kind === 'event' || message.kind === 'result') client.onMessage(message);
     if (message.kind === 'error') client.onMessage({ id: message.id, error: message.text, ...codeAndValues(message) });
-    if (message.kind === 'exit') client.onMessage({ id: ONLY_REQUEST, result: message.code });
     if (message.kind !== 'ready') return;
     deadline.cancel();
     // The agent takes a large frame only after a small one has proved the secret.
     channel!.send({ kind: 'alive' });
-    resolve({ client, takesCalls: message.takesCalls === true, [Symbol.dispose]: client.transport.close });
+    client.protocol = message.protocol;
+    resolve({ client, [Symbol.dispose]: client.transport.close });
   };
   const session = caller.network.connect(address, {
     onFrame: (frame) => {
@@ -131,7 +116,7 @@ export function openLink(caller: Dialler, address: string, onOutput?: RemoteComm
       channel?.end();
       client.onClose();
       if (reason === 'failed' || reason === 'refused') reject(silent());
-      else reject(new AgentError('outdated', 'its agent is older, or was started without  fleet.remoteCommands'));
+      else reject(new AgentError('takes-no-commands', 'its agent was started without  fleet.remoteCommands'));
     },
   });
   session.send([dialler, Uint8Array.of(caller.mark ?? MARK)]);

@@ -1,17 +1,17 @@
 // Serves the other hosts, if the fleet has `remoteCommands`. Their commands go to `dispatch`, as those of the control socket do.
 import type { Readable } from 'node:stream';
-import { type ClusterSecret, messageOf } from '@reknit/base';
+import type { ClusterSecret } from '@reknit/base';
 import type { Runtime, Session, SessionHandlers } from '@reknit/runtime';
+import type { TaskRequest } from '../commands/entry.js';
 import { type CommandTarget, openSession } from '../commands/session.js';
-import type { FromAgent } from '../control-protocol.js';
+import { type FromAgent, PROTOCOL } from '../control-protocol.js';
 import type { KnownNames } from '../desired/instance-names.js';
 import { NONCE_BYTES } from '../gossip/seal.js';
-import { startWithArguments } from './arguments.js';
-import { Channel, INQUIRY_MARK, type Message, NAMES_MARK } from './channel.js';
+import { Channel, INQUIRY_MARK, NAMES_MARK } from './channel.js';
 import { type Job, type JobOptions, startTask } from './jobs.js';
 
 interface CommandServerOptions extends CommandTarget, JobOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'random' | 'log'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'random'>;
   readonly secret: ClusterSecret;
   /** With this it refuses all sessions but those that ask for `names` or to `testify`. */
   readonly takesNoCommands?: boolean;
@@ -26,7 +26,7 @@ export interface CommandServer {
   readonly afterDown: (exit: () => void) => void;
 }
 
-/** Each job is a thread or a process, and this is enough for the operators of a fleet. */
+/** Each job is a thread, and this is enough for the operators of a fleet. */
 const RUNNING_MAX = 16;
 const REQUEST_WITHIN_MS = 5000;
 /** With more output on its way, a job waits for the caller, and a subscriber is dropped. */
@@ -60,61 +60,48 @@ type UnderWay = Readonly<Record<'running' | 'downs', Set<Session>>>;
 
 function servePeer(options: CommandServerOptions, underWay: UnderWay, session: Session, dialler: Uint8Array): SessionHandlers {
   const { running, downs } = underWay;
-  const { clock, random, log } = options.runtime;
+  const { clock, random } = options.runtime;
   const listener = random.bytes(NONCE_BYTES);
   const channel = new Channel(session, { clock, secret: options.secret }, { dialler, listener }, 'listener');
   const deadline = clock.after(REQUEST_WITHIN_MS, () => session.close());
-  const commands = openSession(options, 'peer', answer, (task) => runJob(() => startTask(task, options)));
+  const commands = openSession(options, 'peer', answer, runJob);
   let job: Job | undefined;
   let isClosed = false;
 
-  function answer({ id, result, error, event, code, values }: FromAgent): void {
+  function answer({ id = 0, result, error, event, code, values }: FromAgent): void {
     if (event === undefined)
       channel.send(error === undefined ? { kind: 'result', id, result } : { kind: 'error', id, text: error, code, values });
     else if (session.bufferedBytes > BUFFERED_BYTES_MAX) session.close();
     else channel.send({ kind: 'event', event });
   }
 
-  /** The caller closes the session. Closing it here could reset the connection before the last frames are read. */
-  async function run({ words, origin }: Extract<Message, { readonly kind: 'run' }>): Promise<void> {
-    log.log('info', `runs "reknit ${words[0]}" for ${origin.by}`, { from: session.remoteAddress });
-    if (words[0] === 'down') downs.add(session);
-    const code = await runJob(() => startWithArguments(words, origin, options)).catch((error: unknown) => {
-      const text = `reknit: ${options.host} cannot run the command: ${messageOf(error)}\n`;
-      channel.send({ kind: 'output', stream: 'stderr', text });
-      return 1;
-    });
-    channel.send({ kind: 'exit', code });
-  }
-
-  async function runJob(start: () => Job): Promise<number> {
+  async function runJob(task: TaskRequest): Promise<number> {
     if (running.size >= RUNNING_MAX || job !== undefined) throw new Error('too many commands are running; try again later');
-    job = start();
+    job = startTask(task, options);
     running.add(session);
-    for (const name of ['stdout', 'stderr'] as const) if (job[name]) relay(name, job[name]);
+    relay(job.stdout);
     return await job.ended.finally(() => running.delete(session));
   }
 
-  function relay(name: 'stdout' | 'stderr', stream: Readable): void {
+  function relay(stream: Readable): void {
     const resumeOnceSent = (): void => {
       if (isClosed || session.bufferedBytes <= BUFFERED_BYTES_MAX) return void stream.resume();
       stream.pause();
       clock.after(DRAIN_POLL_MS, resumeOnceSent);
     };
     stream.setEncoding('utf8').on('data', (text: string) => {
-      channel.send({ kind: 'output', stream: name, text });
+      channel.send({ kind: 'output', stream: 'stdout', text });
       resumeOnceSent();
     });
   }
 
   session.send([listener]);
-  channel.send({ kind: 'ready', takesCalls: true });
+  channel.send({ kind: 'ready', takesCalls: true, protocol: PROTOCOL });
   return {
     onFrame(frame) {
       const message = channel.open(frame);
       if (message?.kind === 'alive') return;
       deadline.cancel();
-      if (message?.kind === 'run' && options.takesNoCommands !== true) return void run(message);
       if (message?.kind !== 'call') return session.close();
       if (Object(message.command).kind === 'stop-all' && options.takesNoCommands !== true) downs.add(session);
       void commands.answer(message.id, message.command);

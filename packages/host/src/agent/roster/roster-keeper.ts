@@ -95,7 +95,7 @@ export class RosterKeeper {
   hear(roster: Roster): void {
     if (!isNewer(roster, this.current) || ownRemoval(this.#config) !== undefined) return;
     const removesThisHost = removalOf(roster, selfIn(this.#config)) !== undefined;
-    // Up to 0.6.0, a removed host sends its own list under the new stamp. Taking that would shut out the true roster for good.
+    // A host that was removed under 0.6.0 may come back with its own list under the new stamp, which would shut out the true roster.
     if (!removesThisHost && remainingHosts(roster).length < roster.hosts.length) return;
     try {
       this.#take(roster);

@@ -5,7 +5,7 @@ import { decodeMessage, encodeMessage, type GossipMessage } from '../../../src/a
 import { Sealer } from '../../../src/agent/gossip/seal.js';
 
 const peer = { name: 'agent a', address: 'a:1', host: 'a', incarnation: 3 };
-const MESSAGES: readonly GossipMessage[] = [
+const CONTENTS: readonly GossipMessage[] = [
   {
     kind: 'swim',
     message: { from: peer, body: { kind: 'ping', sequence: 7, to: 'b' }, rumors: [{ ...peer, standing: 'suspect', by: 'c' }] },
@@ -29,6 +29,7 @@ const MESSAGES: readonly GossipMessage[] = [
     },
   },
 ];
+const MESSAGES = CONTENTS.map((content) => ({ ...content, sender: peer.address }));
 
 describe('a message', () => {
   test.each(MESSAGES)('comes back as it was: %j', (message) => {
@@ -54,7 +55,7 @@ describe('a message', () => {
   test('a probe that would run a command is refused', () => {
     const views = { ...(MESSAGES[4] as Extract<GossipMessage, { kind: 'views' }>).views };
     const command = { subject: 'x', probe: { kind: 'command', command: 'rm', args: ['-rf', '/'] } };
-    expect(decodeMessage(utf8Encode(JSON.stringify({ kind: 'views', views: { ...views, owns: [command] } })))).toBeUndefined();
+    expect(decodeMessage(utf8Encode(JSON.stringify({ ...MESSAGES[4], views: { ...views, owns: [command] } })))).toBeUndefined();
   });
 
   test('any bytes at all are borne', async () => {

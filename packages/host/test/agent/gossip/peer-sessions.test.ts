@@ -3,9 +3,8 @@ import type { CloseReason, Runtime, Session } from '@reknit/runtime';
 import { createWorld, type World } from '@reknit/runtime/simulated';
 import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { encodeMessage, type GossipMessage } from '../../../src/agent/gossip/gossip-message.js';
+import type { GossipMessage } from '../../../src/agent/gossip/gossip-message.js';
 import { PeerSessions } from '../../../src/agent/gossip/peer-sessions.js';
-import { Sealer } from '../../../src/agent/gossip/seal.js';
 
 const SECRET = Buffer.from('the secret of the test cluster');
 const ADDRESS = 'a:7400';
@@ -133,17 +132,4 @@ test('an unreachable address is dialled no more once nothing is sent to it', asy
   const dials = world.traceCounts().connect;
   world.run(world.now + 60_000);
   expect(world.traceCounts().connect).toBe(dials);
-});
-
-test('an agent of an older version, which names no sender, is sent no receipt', async () => {
-  await sessionsOf('a');
-  const frames: Uint8Array[] = [];
-  const { network } = world.machine('old').boot();
-  const session = network.connect(ADDRESS, { onFrame: (frame) => void frames.push(frame), onClose: () => undefined });
-  const dialler = new Uint8Array(16);
-  session.send([dialler]);
-  world.run(world.now + 100);
-  session.send(new Sealer(SECRET, { dialler, listener: frames[0]! }, 'dialler').seal(encodeMessage(ack(1))));
-  world.run(world.now + 100);
-  expect([heard, frames.length]).toEqual([[ack(1)], 1]);
 });

@@ -12,9 +12,6 @@ import { agentAt, declaredAt, type Site, siteOf } from './site.js';
 
 type Ask<Answer> = (agent: AgentConnection) => Promise<Answer>;
 
-const REPLACE_AGENT =
-  'end it and its "reknit up" with  kill -9 , and start the new version with  reknit up -f FILE ; the programs keep running';
-
 /**
  * @param target the component that it is about; undefined: all
  * @throws OperationError when there is no such component, nobody to ask, or the agent refuses
@@ -38,8 +35,7 @@ async function withAgent<Answer>(site: Site | undefined, ask: Ask<Answer>, expla
   using agent = await agentAt(site);
   if (agent === undefined) throw nobodyToAsk(site);
   return await ask(agent).catch((error: unknown) => {
-    if (!(error instanceof AgentError)) throw error;
-    throw error.code === 'outdated' ? new OperationError(error.message, REPLACE_AGENT) : explain(error);
+    throw error instanceof AgentError && error.code !== 'too-old' ? explain(error) : error;
   });
 }
 

@@ -1,8 +1,17 @@
 // The agent that an operation is about: that of a data directory here, or that of another host of the fleet.
-import type { AgentConnection, Declared, Origin } from '@reknit/host/agent';
+import type { AgentConnection, Declared } from '@reknit/host/agent';
 import { type ClusterChoice, type FoundCluster, findCluster } from '../deployment/find-cluster.js';
 import { readAgentConfig } from './agent-config.js';
 import { findAgent } from './agent-launcher.js';
+
+/** Who sends a command to another host. */
+export interface Origin {
+  readonly by: string;
+  /** The digest of the caller's reknit.yaml. The copy on that host must be equal. */
+  readonly digest?: string | undefined;
+  /** Another host is changed after this one. */
+  readonly isFollowed?: boolean | undefined;
+}
 
 /** It has no `dataDir`, so no operation can take a file of this host for one of that. */
 export interface RemoteHost extends FoundCluster {

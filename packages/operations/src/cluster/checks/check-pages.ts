@@ -5,7 +5,7 @@ import { invalidError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { requestChange } from '../agent/agent-request.js';
 
-/** An older agent knows only these. It would accept a webhook with headers or a format, and leave them out. */
+/** Such a channel names no variable and no file, so there is nothing to check. */
 const isPlain = (spec: PageSpec): boolean =>
   'command' in spec || ('webhook' in spec && typeof spec.webhook === 'string' && (spec.headers ?? spec.format) === undefined);
 

@@ -79,9 +79,8 @@ export function restoreDatabase(
     throw invalidError(`"${history}" is not the name of a history`, `take one from  reknit backup list --component ${component}`);
   const from = sourceOf(options);
   const request = { component, by, to, from, history, force, allowUnusable, acceptLoss, runJobs, into: into && resolve(into) };
-  const kind = (from ?? history) === undefined ? 'restore-database' : 'restore-database-from';
   return operate({ ...options, cluster, component, cure: from && FLAGS_OF_SOURCE }, (agent) =>
-    agent.call(kind, { ...request, isApproved: confirm !== undefined }),
+    agent.call('restore-database', { ...request, isApproved: confirm !== undefined }),
   );
 }
 

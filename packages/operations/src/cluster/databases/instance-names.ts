@@ -59,7 +59,7 @@ function knowsAll({ host: own, declared, names, isUpgraded }: KnownNames, listed
   });
 }
 
-/** An older agent gives no answer. A secret or a certificate that cannot be used is reported by the checks of the start. */
+/** A secret or a certificate that cannot be used is reported by the checks of the start. */
 export async function askHosts({ hosts, secretFile }: Fleet, tls: ReknitFile['tls']): Promise<readonly KnownNames[]> {
   const ask = (address: string): Promise<KnownNames | readonly []> =>
     askForNames({ secretFile, tls, runtime: givenPlatform() }, address, ANSWER_WITHIN_MS).catch((error: unknown) => {

@@ -1,5 +1,3 @@
-// Compares the declared passwords of a database with those of its servers, and sets them.
-import { means } from '@reknit/base/codes';
 import { describeDiffering } from '@reknit/drivers';
 import { AgentError } from '@reknit/host/agent';
 import type { Differing, PasswordsOrder, PasswordsReport } from '@reknit/host/commands';
@@ -15,14 +13,12 @@ export function askForPasswords(order: PasswordsOrder, cluster?: ClusterChoice):
   return askAgent(cluster, order.component, (agent) =>
     agent.call('passwords', order).catch((error: unknown) => {
       if (!(error instanceof AgentError) || error.code !== 'refused') throw error;
-      if (means(error.detail, 'command.unknown'))
-        throw new OperationError('the running agent is too old for this command', 'replace it with  reknit upgrade');
       throw new OperationError(error.message, `see  reknit passwords ${order.component}`);
     }),
   );
 }
 
-/** Returns nothing if the agent is down or older, because it only adds to the outcome of another command. */
+/** Returns nothing if the agent is down, because it only adds to the outcome of another command. */
 export async function differingPasswords(site: Site): Promise<Differing> {
   const agent = await agentAt(site).catch(() => undefined);
   return (

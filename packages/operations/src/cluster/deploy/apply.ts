@@ -9,7 +9,6 @@ import * as v from 'valibot';
 import { plural } from '../../common/format.js';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { warnings as doubts } from '../../common/progress.js';
-import { requestChange } from '../agent/agent-request.js';
 import { isComponentAt } from '../agent/site.js';
 import { checkBackupFiles } from '../checks/check-backup.js';
 import { notesOfKeptTls } from '../checks/check-certificate.js';
@@ -159,11 +158,6 @@ export async function checkBackupAndPages(
   refuseDisturbingCopy(dataDir, { last: config, next: declaration }, 'nothing was changed');
   if (backup !== undefined && !isDeepStrictEqual(backup, config.backup)) {
     await checkBackupFiles(backup);
-    // An older agent would accept the declaration and leave the backup out.
-    const trial = { declaration: { components: config.components ?? [], pages: [], backup }, by: options.by, dryRun: true };
-    const { changes } = await requestChange(dataDir, (agent) => agent.apply({ ...trial, scope: 'instances' }));
-    if (!changes.some(({ component, causes }) => component === undefined && causes.includes('backup')))
-      throw invalidError('the running agent is too old for  backup:', 'replace it first, as docs/upgrading.md says');
     const { tryBackupPlace } = await import('../../backup/try-backup-place.js');
     await tryBackupPlace(dataDir, { next: backup, current: config.backup }, options.dryRun === true ? 'read' : 'write');
   }

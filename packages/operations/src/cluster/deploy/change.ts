@@ -130,7 +130,7 @@ function warningsOf({ shares, subjects, changes, hosts }: Answer, confirm: Chang
   ];
 }
 
-/** @throws OperationError if the engine has gone back from a declared release without a revision, as an older one does */
+/** @throws OperationError if the engine has gone back from a declared release without a revision */
 async function refuseFailedRelease(dataDir: string): Promise<void> {
   const { answer } = await queryAgent(dataDir, (agent) => agent.status().catch(() => undefined));
   const running = answer?.releases?.find(({ insteadOf }) => insteadOf !== undefined);

@@ -1,7 +1,7 @@
 // The hosts that a change is for. Those of a fleet answer through their controller. One host is a fleet of one, and answers by
 // itself, so it needs no quorum.
 import { type ProcessComponent, withReleases } from '@reknit/drivers';
-import { AgentError, type Declaration } from '@reknit/host/agent';
+import type { Declaration } from '@reknit/host/agent';
 import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/recovery/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { requestChange } from '../agent/agent-request.js';
@@ -42,17 +42,13 @@ export const hostsFor = (deployment: Deployment, { fleet = false }: { readonly f
 
 function askController(dataDir: string, request: FleetRequest): Promise<Answer> {
   return requestChange(dataDir, async (agent) => {
-    const { reply } = await agent.call('fleet-change', { request }).catch((error: unknown) => {
-      const isOlder = error instanceof AgentError && error.code === 'outdated';
-      throw isOlder ? new NoCommonRollout('the agent of this host is older') : error;
-    });
+    const { reply } = await agent.call('fleet-change', { request });
     if ('loop' in reply!) throw new NoCommonRollout(reply.loop);
     // Shares pass through the controller unchanged, so they have the agents' type of component.
     return reply as Answer;
   });
 }
 
-/** It uses only commands that released agents have too. */
 async function askOwnAgent({ dataDir, config }: Deployment, request: FleetRequest): Promise<Answer> {
   const host = config.gossip?.host ?? '';
   const { components = [], pages = [], backup } = request.kind === 'apply' ? (request.shares[0] as Share) : config;

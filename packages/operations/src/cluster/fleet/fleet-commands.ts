@@ -4,19 +4,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { means, say } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/drivers';
-import {
-  type AgentConfig,
-  AgentError,
-  addressesIn,
-  declarationOf,
-  hostsIn,
-  OlderHost,
-  type Origin,
-  type Peer,
-  peerAt,
-  type RemoteCommand,
-  type Rollout,
-} from '@reknit/host/agent';
+import { type AgentConfig, AgentError, addressesIn, hostsIn, type Peer, peerAt, type Rollout } from '@reknit/host/agent';
 import { isStoppedPrimary } from '@reknit/recovery';
 import { pauseOf } from '@reknit/recovery/rollout';
 import { hasCode, invalidError, OperationError, systemReason } from '../../common/operation-error.js';
@@ -24,7 +12,7 @@ import { givenPlatform } from '../../common/platform.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import type { UnknownComponent } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
-import { declaredAt, type RemoteHost, type Site } from '../agent/site.js';
+import { declaredAt, type Origin, type RemoteHost, type Site } from '../agent/site.js';
 import { NoDeployment } from '../deployment/nearby-fleet.js';
 
 export { hostsIn };
@@ -39,8 +27,6 @@ export interface Addressee {
 export interface Route {
   readonly own: string;
   readonly hosts: readonly string[];
-  /** @returns the exit code @throws OperationError */
-  run(host: string, command: RemoteCommand): Promise<number>;
   /** @throws OperationError */
   ask<Answer>(host: string, request: (peer: Peer) => Promise<Answer>): Promise<Answer>;
 }
@@ -63,8 +49,7 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
     );
   const hosts = host !== undefined ? [host] : await hostsOf(config, isAsked ? undefined : target, all);
   if (hosts.every((each) => each === own)) return undefined;
-  const ask: Route['ask'] = (name, request) => askPeer(config, name, request);
-  return { own, hosts, ask, run: (name, command) => ask(name, (peer) => peer.run(command)) };
+  return { own, hosts, ask: (name, request) => askPeer(config, name, request) };
 }
 
 /** @throws OperationError */
@@ -79,11 +64,10 @@ export const addressOn = ({ ask }: Route, name: string): Pick<RemoteHost, 'name'
 });
 
 /** The command dials the host itself, so it also works while the agent of its own host is down. @throws OperationError */
-export async function reach(route: Route, host: string, origin: Origin): Promise<RemoteHost | OlderHost> {
-  const declared = await route.ask(host, declarationOf);
-  if (declared === undefined) return new OlderHost((command) => route.run(host, command), origin);
+export async function reach(route: Route, host: string, origin: Origin): Promise<RemoteHost> {
+  const declared = await route.ask(host, (peer) => peer.call('declaration', {}));
   const runTask: RemoteHost['runTask'] = (name, input, onOutput) =>
-    route.ask(host, (peer) => peer.call('task', { name, input, by: origin.by }, (_, text) => onOutput(text)));
+    route.ask(host, (peer) => peer.call('task', { name, input, by: origin.by }, onOutput));
   return { ...addressOn(route, host), origin, declared, runTask, endpoints: [], dataDir: undefined };
 }
 
@@ -93,7 +77,7 @@ export const EXIT_OF = { invalid: 2, unreachable: 3 };
 export async function readFromEach<Host>(
   hosts: readonly Host[],
   run: (host: Host) => Promise<number>,
-  { isEndless, onLine }: { readonly isEndless: boolean; readonly onLine: RemoteCommand['onOutput'] },
+  { isEndless, onLine }: { readonly isEndless: boolean; readonly onLine: (stream: 'stderr', line: string) => void },
 ): Promise<number> {
   const failed = (error: Error): number => {
     onLine('stderr', `reknit: ${error.message}`);

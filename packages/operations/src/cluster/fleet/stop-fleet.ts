@@ -1,7 +1,7 @@
 // Stops a whole fleet, and moves nothing. Every host is checked first. The programs of all hosts then stop in the order of their
 // dependencies while the store still serves, and the members and agents stop last.
 import { messageOf } from '@reknit/base';
-import { type AgentConnection, OlderHost } from '@reknit/host/agent';
+import type { AgentConnection } from '@reknit/host/agent';
 import type { MoveStep } from '@reknit/recovery';
 import { OperationError, unreachableError } from '../../common/operation-error.js';
 import { ONLY_NEW_EVENTS } from '../agent/agent-launcher.js';
@@ -30,43 +30,33 @@ interface FleetStop {
   readonly tell: (text: string) => void;
 }
 
-/** One host's part in the stop. */
-interface Part {
-  readonly components: readonly Dependant[];
-  stopComponents(names: readonly string[]): Promise<unknown>;
-  stop(): Promise<unknown>;
-}
-
 /** A host that cannot be reached holds no other back. @throws OperationError if a host refuses, and then nothing has stopped */
 export async function stopFleet(stop: FleetStop): Promise<readonly HostStop[]> {
   const { dataDir, route, dryRun, tell } = stop;
+  const by = `reknit down (${stop.by})`;
   const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
   if (answer === undefined) throw unreachableError(`no agent answers in ${dataDir}`, 'type the command on a host that runs');
   const evidence = answer.evidence?.hosts ?? [];
   const parts = await Promise.all(route.hosts.map((host) => prepare(stop, host)));
   const reached = parts.filter((part) => typeof part === 'object');
-  if (!dryRun) await stopPrograms(reached, tell);
-  const stopHost = async (host: string, part: Part | string): Promise<HostStop> => {
+  if (!dryRun) await stopPrograms(reached, by, tell);
+  const stopHost = async (host: string, part: RemoteHost | string): Promise<HostStop> => {
     const { hasLeft, report } = evidence.find(({ name }) => name === host) ?? {};
     const failed = (error: unknown): HostStop => ({ host, outcome: 'failed', detail: messageOf(error) });
     if (typeof part === 'string') return hasLeft && report?.isStopping ? { host, outcome: 'not-running' } : failed(part);
-    return dryRun ? { host, outcome: 'planned' } : await part.stop().then(() => ({ host, outcome: 'stopped' }), failed);
+    if (dryRun) return { host, outcome: 'planned' };
+    return await stopOtherHost(part, { by, handsOver: false }).then(() => ({ host, outcome: 'stopped' }), failed);
   };
   return await Promise.all(route.hosts.map((host, at) => stopHost(host, parts[at]!)));
 }
 
 /** Returns the reason if the host cannot be reached. @throws OperationError if it refuses */
-async function prepare({ route, by }: FleetStop, name: string): Promise<Part | string> {
+async function prepare({ route, by }: FleetStop, name: string): Promise<RemoteHost | string> {
   const host = await reach(route, name, { by }).catch(messageOf);
   const refuse = (error: unknown) => Promise.reject(new OperationError(`host ${name} refuses`, messageOf(error)));
   if (typeof host === 'string') return host;
-  if (host instanceof OlderHost) return await host.prepareStop().catch(refuse);
   await databaseWarnings(host, 'the host', { kind: 'stop-fleet' }).catch(refuse);
-  return {
-    components: dependenciesIn(host),
-    stopComponents: (names) => stopComponents(host, names, `reknit down (${by})`),
-    stop: () => stopOtherHost(host, { by: `reknit down (${by})`, handsOver: false }),
-  };
+  return host;
 }
 
 /** If the agent dies meanwhile, the next one is asked again. @throws OperationError */
@@ -92,20 +82,20 @@ export const dependenciesIn = (site: Site): readonly Dependant[] =>
     .map(({ name, policy }) => ({ name, dependsOn: policy.dependsOn }));
 
 /** One host's part in one stage of the stop. */
-export async function stopComponents(site: Site, names: readonly string[], by: string): Promise<void> {
+async function stopComponents(site: Site, names: readonly string[], by: string): Promise<void> {
   using agent = await agentAt(site);
   await Promise.all(names.map((component) => agent?.call('stop-component', { component, by })));
 }
 
-async function stopPrograms(parts: readonly Part[], tell: FleetStop['tell']): Promise<void> {
-  let left = parts.flatMap(({ components }) => components);
+async function stopPrograms(hosts: readonly RemoteHost[], by: string, tell: FleetStop['tell']): Promise<void> {
+  let left = hosts.flatMap(dependenciesIn);
   for (;;) {
     const needed = new Set(left.flatMap(({ dependsOn }) => dependsOn));
     const names = [...new Set(left.map(({ name }) => name))].filter((name) => !needed.has(name));
     // The `down` that follows stops and reports whatever is left, also a circle of dependencies.
     if (names.length === 0) return tell('stopping the members and the agents');
     tell(`stopping ${names.join(', ')}`);
-    await Promise.allSettled(parts.map((part) => part.stopComponents(names)));
+    await Promise.allSettled(hosts.map((host) => stopComponents(host, names, by)));
     left = left.filter(({ name }) => needed.has(name));
   }
 }

@@ -79,7 +79,7 @@ function carryOut(order: Order, send: (agent: AgentConnection) => Promise<Incide
     order.onBegun?.(begun);
     if (!wait || (kind === 'approve' && isClosed(begun))) return { incident: begun, ok: hasBegun(kind, begun) };
     events.follow(begun);
-    return await followOrder(order, begun, { first: agent, heard: events.heard });
+    return await followOrder(order, begun, { first: agent });
   });
 }
 
@@ -96,7 +96,7 @@ export async function followOrder({ kind, endpoints }: Order, begun: Incident, w
 
 /** Passes on the events of an order's incident, and of those that follow it. The first ones arrive before its id is known. */
 class OrderEvents {
-  readonly heard: EngineEvent[] = [];
+  readonly #early: EngineEvent[] = [];
   readonly #onEvent: OrderOptions['onEvent'];
   #begun: Incident | undefined;
   #hasSeenIt = false;
@@ -107,17 +107,16 @@ class OrderEvents {
 
   add(event: EngineEvent): void {
     const { about, subject } = event;
-    if (this.#begun === undefined) return void this.heard.push(event);
+    if (this.#begun === undefined) return void this.#early.push(event);
     const incident = about.kind === 'decision' ? undefined : about.incident;
     if ((incident?.subject ?? subject) !== this.#begun.subject) return;
-    this.heard.push(event);
     this.#hasSeenIt ||= incident?.id === this.#begun.id;
     if ((incident !== undefined && this.#hasSeenIt) || means(event, 'incident.killed-after-grace')) this.#onEvent(event);
   }
 
   follow(begun: Incident): void {
     this.#begun = begun;
-    for (const event of this.heard.splice(0)) this.add(event);
+    for (const event of this.#early.splice(0)) this.add(event);
   }
 }
 

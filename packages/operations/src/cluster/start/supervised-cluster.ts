@@ -11,7 +11,6 @@ import {
   type Goal,
   markStopping,
   newGoal,
-  originIn,
   type Part,
   type RunAim,
   readLastKnown,
@@ -25,7 +24,6 @@ import { OperationError } from '../../common/operation-error.js';
 import { poll, sleep } from '../../common/sleep.js';
 import { type AgentSettings, configuredComponents, configuredSecret, writeAgentConfig } from '../agent/agent-config.js';
 import { AgentLauncher, isAgentRunning, type KeptBy } from '../agent/agent-launcher.js';
-import { askGoal } from '../agent/follow-goal.js';
 import { checkCertificate, notesOfKeptTls, rememberedTls, stillPlain } from '../checks/check-certificate.js';
 import { passwordFileWarnings } from '../checks/file-warnings.js';
 import { requireLinux } from '../checks/require-linux.js';
@@ -317,7 +315,7 @@ export class SupervisedCluster {
     let goal = begun;
     while (goal.state === 'pending' && !this.#stopping) {
       const { connection } = this.#launcher;
-      const next = await (connection && askGoal(connection, this.dataDir, goal).catch(() => undefined));
+      const next = await connection?.call('goal', { goal }).catch(() => undefined);
       if (next === undefined) await sleep(READY_POLL_MS);
       else if (!this.#stopping) onProgress(next);
       goal = next ?? goal;
@@ -350,18 +348,18 @@ export class SupervisedCluster {
   /** @returns the processes that are to end */
   async #stopAll(by: string, { handsOver, onProgress, onMoves }: StopOptions): Promise<readonly ProcessIdentity[]> {
     using connection = await this.#launcher.lastConnection();
-    const { process: agent, subjects, otherAgents } = await connection.status();
+    const { process: agent, subjects, otherAgents } = await connection.callToStop('status', {});
     // An agent in a fleet may need a minute, so its events are shown from here on.
     const follow = ({ text }: EngineEvent): void => onProgress?.(text);
-    if (otherAgents !== undefined && onProgress !== undefined) await connection.subscribe(follow, Number.MAX_SAFE_INTEGER);
-    const { moves = [], outcomes } = await connection.call('stop-all', { by, handsOver });
+    if (otherAgents !== undefined && onProgress !== undefined)
+      await connection.subscribe(follow, Number.MAX_SAFE_INTEGER).catch(() => undefined);
+    const { moves = [], outcomes } = await connection.callToStop('stop-all', { by, handsOver });
     for (const [subject, outcome] of otherAgents === undefined ? Object.entries(outcomes) : [])
       if (outcome === 'killed') onProgress?.(`${subject} was killed, because it had not exited at the end of stop.grace`);
     onMoves?.(moves);
     markStopping(this.dataDir);
     const own = subjects.flatMap((each) => (each.isOwned || this.#observed.has(each.subject) ? [] : (each.process ?? [])));
-    // An agent that runs this command for another host exits only after it.
-    return originIn(process.env) === undefined ? [agent, ...own] : own;
+    return [agent, ...own];
   }
 
   /** Closes all connections and leaves the cluster running. */

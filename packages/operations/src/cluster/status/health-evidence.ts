@@ -3,8 +3,7 @@
 import { hostname } from 'node:os';
 import { say } from '@reknit/base/codes';
 import type { AgentStatus } from '@reknit/host/agent';
-import type { HealthEvidence, HostEvidence, MemberEvidence, SubjectReport, SubjectStatus } from '@reknit/recovery';
-import { isRunning, type Standing, standingIn } from '@reknit/recovery';
+import type { HealthEvidence, HostEvidence, MemberEvidence } from '@reknit/recovery';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { lastRefusal } from '../deployment/last-refusal.js';
 import { isLed, type MemberView } from '../store/members.js';
@@ -20,7 +19,7 @@ export interface Answers {
 
 export function evidenceOf(answers: Answers, now: number): HealthEvidence {
   const { agent, members } = answers;
-  const hosts = agent?.evidence?.hosts ?? (agent === undefined ? withoutAgent(answers) : ofOlderAgent(agent, answers));
+  const hosts = agent?.evidence?.hosts ?? (agent === undefined ? withoutAgent(answers) : []);
   // While no member answers, the endpoints of spare hosts cannot be told from those of members.
   const named = members.filter(({ name, endpoint, role }) => name !== endpoint || role !== 'unreachable');
   const listed = named.length === 0 || members.some(isLed) ? members : named;
@@ -51,45 +50,4 @@ function withoutAgent({ dataDir, silentPid }: Answers): readonly HostEvidence[] 
         }
       : say('host.agent-silent', { pid: silentPid });
   return [{ name: localName(dataDir), isLocal: true, problem }];
-}
-
-/** An agent of an earlier version tells the states of its own subjects, and which other agents it hears. */
-function ofOlderAgent({ subjects, otherAgents = [], backup }: AgentStatus, { dataDir }: Answers): readonly HostEvidence[] {
-  const members = new Set(dataDir === undefined ? [] : readAgentConfig(dataDir)?.nodes.map(({ name }) => name));
-  const [problem] = backup?.problems ?? [];
-  const report = {
-    subjects: subjects.filter(({ state }) => state !== 'retired').map((each) => subjectOf(each, members.has(each.subject))),
-    backup: backup && { runsHere: backup.runsHere, hasRunner: backup.runner !== null, atRiskMs: 0, problem },
-    canPage: false,
-    alarms: [],
-  };
-  return [
-    { name: localName(dataDir), isLocal: true, ageMs: 0, report },
-    ...otherAgents.map(({ host, standing }) => ({
-      name: host,
-      ageMs: standing === 'alive' ? 0 : undefined,
-      hasLeft: standing === 'left',
-    })),
-  ];
-}
-
-const ACTIVITIES: Readonly<Partial<Record<Standing, SubjectReport['activity']>>> = {
-  running: 'serving',
-  finished: 'finished',
-  elsewhere: 'elsewhere',
-  stopped: 'stopped',
-};
-
-function subjectOf(status: SubjectStatus, isMember: boolean): SubjectReport {
-  const { subject, state, incident, escalated, heldBy, next, summary = state } = status;
-  const isImpaired = isRunning(status) && (incident ?? escalated) !== undefined;
-  return {
-    subject,
-    component: isMember ? undefined : subject.replace(/-\d+$/, ''),
-    activity: isImpaired ? 'impaired' : (ACTIVITIES[standingIn(state)] ?? 'failing'),
-    problem: {
-      text: summary,
-      next: state === 'elsewhere' && heldBy === undefined ? undefined : (next ?? `reknit why ${subject}`),
-    },
-  };
 }

@@ -51,7 +51,7 @@ interface Staged {
 export interface DatabaseRestore {
   readonly outcome: 'planned' | 'copied' | 'restored';
   readonly place: string;
-  /** The history that is read. An agent of 0.3.0 names none. */
+  /** The history that is read. */
   readonly history?: string | undefined;
   /** The history that the database writes to from now on, if that is a new one. */
   readonly newHistory?: string | undefined;

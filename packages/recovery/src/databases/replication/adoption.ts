@@ -19,9 +19,8 @@ export const holdersAmong = (seen: Ballot['seen']): readonly Holder[] =>
 export function whyNotAdopted(step: Step, holders: readonly Holder[]): string | undefined {
   const { settings, component } = step.view;
   const present = holders.filter(({ data }) => data === 'present');
-  // An older agent reports neither that it loads nor a scan, and one of 0.5.0 scans only without a record.
   const isScanning = (name: string): boolean =>
-    name === step.name || (step.record === undefined && step.freshReport(name)?.isLoading !== undefined);
+    name === step.name || (step.record === undefined && step.freshReport(name) !== undefined);
   const unread = present.find(({ name, role, isScanned }) => role === 'stopped' && isScanned !== true && isScanning(name));
   if (present.length > 1 && unread !== undefined) return `it waits for the position of ${step.label(unread.name)}`;
   if (settings.adopt === undefined) return advise(step, holders);

@@ -64,7 +64,7 @@ export interface TermReport {
   readonly serves: boolean;
   /** A client's write has passed within the last seconds. */
   readonly isVerified: boolean;
-  /** When that was, on the clock of its agent. Others can tell only that it changes. Older agents leave it out. */
+  /** When that was, on the clock of its agent. Others can tell only that it changes. */
   readonly verifiedAt?: Millis | undefined;
   /** The last write has failed, or is overdue. */
   readonly refusesWrites?: boolean | undefined;
@@ -106,10 +106,10 @@ export interface RoleReport {
   readonly term?: TermReport | undefined;
   readonly watermark?: Watermark | undefined;
   readonly outages?: OutagesReport | undefined;
-  /** It has data, and is about to tell how far they reach. An older agent does not say. */
-  readonly isLoading?: boolean | undefined;
-  /** Its process has neither streamed nor led yet, so it has only what its disk has kept. An older agent does not say. */
-  readonly hasRestarted?: boolean | undefined;
+  /** It has data, and is about to tell how far they reach. */
+  readonly isLoading: boolean;
+  /** Its process has neither streamed nor led yet, so it has only what its disk has kept. */
+  readonly hasRestarted: boolean;
   /** It does not reach the store, could not be fenced, or its last promotion has failed. */
   readonly cannotTakeOver?: boolean | undefined;
   readonly kept?: KeptReport | undefined;

@@ -35,10 +35,7 @@ export function relationOf({ extent: first }: Placed, { extent: second }: Placed
 export const isAhead = (first: Extent | undefined, second: Extent | undefined): boolean =>
   relationOf({ extent: first }, { extent: second }) === 'ahead';
 
-/**
- * No position shows what it holds: somebody else has written it, or it has loaded files that should have a position and have none.
- * An older agent says neither.
- */
+/** No position shows what it holds: somebody else has written it, or it has loaded files that should have a position and have none. */
 export const mayHoldAnything = ({ hasOutsideWrites, isRestored, extent, isUnrecorded }: Observation): boolean =>
   hasOutsideWrites === true || (isRestored === true && extent === undefined && isUnrecorded === false);
 

@@ -35,7 +35,7 @@ export function judgeOverwrite(overwrite: OverwriteCase): Clearance | Kept {
   if (source === 'restore') return keptIn === undefined ? clear(overwrite) : { kept: 'has-more' };
   // It may hold anything.
   if (isUnmeasurable(content)) return { kept: 'unknown-position' };
-  // A primary without persistence, or of an older version, has nothing to compare with.
+  // A primary without persistence has nothing to compare with.
   if (source.extent === undefined) return keptIn === undefined ? clear(overwrite) : { kept: 'has-more' };
   // It is damaged beyond reading, does not finish loading, or never had a position. If it is intact, it may have any tail.
   if (content.extent === undefined)

@@ -98,7 +98,7 @@ export interface RoleRecord {
   readonly leaseMs: Millis;
   /** The wall-clock times of the recent automatic failovers. */
   readonly failovers: readonly number[];
-  /** The last series of outages, and what has caused the latest. An older agent drops both when it is promoted. */
+  /** The last series of outages, and what has caused the latest. */
   readonly outages?: readonly Outage[] | undefined;
   readonly lastOutage?: string | undefined;
   readonly election?: Election | undefined;
@@ -106,9 +106,9 @@ export interface RoleRecord {
   readonly restoring?: Restoring | undefined;
   /** The datasets that restores have replaced, and those of abandoned restores. Their copies are set aside. */
   readonly superseded?: readonly string[] | undefined;
-  /** That of the last restore. No decision rests on it, so an older agent may drop it. */
+  /** That of the last restore. No decision rests on it. */
   readonly undo?: Undo | undefined;
-  /** An older agent drops these two when it is promoted. Tails from before that are then given up, as that version did. */
+  /** Records up to 0.4.0 lack these two, and the tails from before them are given up. */
   readonly promotions?: readonly Promotion[] | undefined;
   readonly watermark?: Watermark | undefined;
 }

@@ -1,4 +1,4 @@
-// Brings a goal up to date. It is pure, so a command can do the same for an agent that is too old to.
+// Brings a goal up to date. It is pure.
 import type { Millis } from '@reknit/base';
 import type { Goal, GoalFacts } from './goal.js';
 import { advanceOrder } from './order-goal.js';

@@ -43,10 +43,10 @@ function whyMoved(old: Component, next: Component): string | undefined {
   return moved && `the address of ${moved.subject} would change, ${WHILE_IT_RUNS}`;
 }
 
-/** An older `reknit` asks for this, and so may a rollback past the time at which a host left and came back. */
+/** A rollback may ask for this, past the time at which a host left and came back. */
 function whyRenamed({ name, firstInstance: from }: Component, { firstInstance: to }: Component): string | undefined {
   if (from === undefined || to === undefined || from === to) return undefined;
-  return `${name}-${from} would become ${name}-${to} and lose its data; write its  hosts:  in the file, and apply that with this version of Reknit`;
+  return `${name}-${from} would become ${name}-${to} and lose its data; write its  hosts:  in the file, and apply that`;
 }
 
 export function whyNoCopyStays({ name, replication }: Component, next: Component): string | undefined {

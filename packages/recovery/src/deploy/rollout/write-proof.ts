@@ -14,8 +14,6 @@ type Datasets = ReadonlyMap<string, string>;
 
 /** A report may be a second old, and so may name a write from before the change. */
 const REPORT_AGE_MS: Millis = 1000;
-/** An older agent only says that a write has passed within 8 s. */
-const UNDATED_FOR_MS: Millis = 10_000;
 /** This covers an election and the first write of its winner. */
 const WRITE_WITHIN = { msMin: 30_000, leases: 3 };
 
@@ -104,7 +102,7 @@ export class WriteProof {
     const { dataset, isVerified, verifiedAt } = status.writes ?? {};
     const ageMs = now - this.#since;
     if (ageMs < REPORT_AGE_MS) this.#earlierWrite = verifiedAt;
-    const isNew = verifiedAt === undefined ? ageMs >= UNDATED_FOR_MS : verifiedAt !== this.#earlierWrite;
+    const isNew = verifiedAt !== this.#earlierWrite;
     if (isVerified === true && dataset !== undefined && dataset !== this.#dataset)
       return { failure: `${componentOf(status.subject)} serves other data than before the change` };
     if (isVerified === true && dataset !== undefined && isNew) return 'proven';

@@ -57,7 +57,7 @@ export interface Testimony {
 
 /** The link to the agents of the other hosts. */
 export interface Inquiries {
-  /** Rejects if the agent is older or cannot be reached. */
+  /** Rejects if the agent cannot be reached. */
   ask(host: string, question: Question): Promise<Testimony>;
   clockOffsetMs(): number | undefined;
 }
@@ -105,7 +105,7 @@ export function testimonyOf(
     .sort((a, b) => SIGN_ORDER.indexOf(a.sign) - SIGN_ORDER.indexOf(b.sign) || b.connections - a.connections)
     .filter((lead, at, all) => all.findIndex(({ subject }) => subject === lead.subject) === at);
   const outside = found.flatMap(({ call, callees }) => (callees.length === 0 ? call : []));
-  // An older agent does not say where its instances listen, so the unknown address may be that of a dependency which fails there.
+  // An instance that has never listened has no known address, so the unknown address may be that of a dependency which fails there.
   const mayBeInside = places.some(
     ({ component, listens, isServing, job }) => !job && own.calls.includes(component) && listens.length === 0 && !isServing,
   );

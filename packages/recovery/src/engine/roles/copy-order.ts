@@ -75,7 +75,6 @@ function whyNotPromotable(context: OrderContext, { name, observation, restraint 
   if (observation?.role !== 'replica') return 'it does not run';
   if (!mayBePrimary(context.instance.settings, name)) return 'it is listed in replication.neverPromote';
   if (primary === undefined) return 'there is no primary, and an election is under way: see  reknit status';
-  if (primary.isLoading === undefined) return `the agent of ${primary.subject} is of an older version: upgrade it`;
   if (primary.observation?.dataset !== observation.dataset) return 'the database was restored since';
   return observation.fault ?? [restraint, primary.restraint].find((each) => each?.kind === 'off')?.text;
 }

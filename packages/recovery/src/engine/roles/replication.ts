@@ -96,7 +96,7 @@ export class Replication implements RoleControl {
     if (settings === undefined || self === undefined) return;
     const known = this.#instances.get(subject);
     if (known !== undefined) return void Object.assign(known, { self, settings });
-    // An older controller may give a copy another number. The new instance then waits until the old one is removed.
+    // A declaration may give a copy another number. The new instance then waits until the old one is removed.
     if (this.#of(component).some((each) => each.self.name === self.name)) return;
     const others = (instance: RoleInstance): Pick<RoleView, 'reports' | 'undeclared' | 'dropouts'> => this.#othersOf(instance);
     const onNews = (): void => {

@@ -18,7 +18,7 @@ export interface Switchover {
   readonly host?: string | undefined;
   readonly epoch: number;
   readonly tookMs: Millis;
-  /** What the last primary had, and did not replicate. An older agent does not say. */
+  /** What the last primary had, and did not replicate. An agent of 0.7.0 does not say. */
   readonly unreplicated?: readonly string[];
 }
 

@@ -106,15 +106,12 @@ function describeSubject(sources: SubjectSources): SubjectReport | undefined {
   };
 }
 
-function examined(
-  sources: SubjectSources,
-  finding: Finding,
-): Pick<SubjectReport, 'rootCause' | 'facts' | 'notices' | 'needs' | 'tracedNeeds'> {
+function examined(sources: SubjectSources, finding: Finding): Pick<SubjectReport, 'rootCause' | 'facts' | 'notices'> {
   const {
     host,
     supervisor: { subject },
   } = sources;
-  const { activity, needs = [] } = finding;
+  const { activity } = finding;
   const rootCause =
     finding.rootCause ??
     (activity === 'failing' || activity === 'impaired' ? host.examinations?.explanationOf(subject) : undefined);
@@ -126,11 +123,9 @@ function examined(
     finding.facts ?? seen ?? (isWorse ? host.examinations?.followServing(subject) : undefined),
     -host.stamp(),
   );
-  const tracedNeeds = rootCause?.chain?.slice(1).flatMap(({ component }) => (needs.includes(component) ? [] : component));
   return {
     ...(rootCause && { rootCause }),
     ...(facts && { facts }),
-    ...(tracedNeeds && { needs: [...needs, ...tracedNeeds], tracedNeeds }),
     ...(notices.length > 0 && { notices: notices.map((notice) => ({ ...notice, since: notice.since + host.skewMs() })) }),
   };
 }

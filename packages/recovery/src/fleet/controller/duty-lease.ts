@@ -1,5 +1,5 @@
 // Lets one agent at a time do a duty that only some agents can do, such as the backup. The controller's election does not serve for
-// that, because the controller may be an older agent, or one whose file does not declare the duty.
+// that, because the controller may be an agent whose file does not declare the duty.
 //
 // The holder has a key in `_system` under a lease, and keeps a report for the other agents in it. The key is written only when the
 // report changes, because each write adds to the history of an external etcd, which Reknit never compacts. The holder ends its term

@@ -87,15 +87,15 @@ export class Handover {
     const obstacle = await offer(turn, this.#request);
     if (obstacle === undefined || obstacle.isPassing === true) return true;
     this.#obstacles.set(subject, obstacle.text);
-    // An older agent takes an instance only by the controller's order, and so only after its end.
-    const hasOlderTarget = place.hosts.some(
+    // An agent that has not stated its availability yet takes an instance only by the controller's order, and so only after its end.
+    const hasSilentTarget = place.hosts.some(
       (each) =>
         each !== host &&
         fleet.hasAgent(each) &&
         fleet.availabilityOf(each) === undefined &&
         whyNotTake(place, { host: each, asker: 'controller' }, fleet).length === 0,
     );
-    if (!hasOlderTarget || decisionsOn(context, subject, host) !== undefined) return false;
+    if (!hasSilentTarget || decisionsOn(context, subject, host) !== undefined) return false;
     if (this.stage === 'running') return false;
     const where = { kind: 'given-up', from: host, since: context.stamp() } as const;
     const refused = [host, ...Object.keys(failuresOf(place, this.#request.id))];

@@ -46,8 +46,7 @@ export function whyNotTarget(place: Place, host: string, request: MoveRequest, f
   const failure = new Map(Object.entries(failuresOf(place, request.id))).get(host);
   const availability = fleet.availabilityOf(host);
   if (failure !== undefined) return { text: `the move to ${host} has failed: ${failure}` };
-  if (availability === undefined)
-    return { text: `host ${host} ${fleet.hasAgent(host) ? 'does not answer, or runs an older version' : 'is down'}` };
+  if (availability === undefined) return { text: `host ${host} ${fleet.hasAgent(host) ? 'does not answer' : 'is down'}` };
   if (availability === 'changing' && request.cause !== 'stop')
     return { text: `a rollout is under way on ${host}`, isPassing: true };
   const [reason] = whyNotTake(place, { host, asker: 'controller' }, fleet);

@@ -1,8 +1,7 @@
 // The part of each host's declaration that other hosts may know: the names of its movable instances and a digest of each.
 // Commands and environment stay in the host's own file.
 //
-// A host that states nothing agrees with every other. An agent of version 0.1 states nothing, and must not stop moves
-// during an upgrade.
+// A host that states nothing agrees with every other.
 import type { HostView } from '../../recover/why-not.js';
 import type { Declaration, Movable, Place, Whereabouts } from './place.js';
 
@@ -26,7 +25,7 @@ export const mayDeclare = (declaration: Declaration | undefined, subject: string
 /** The host that runs it, or ran it last. */
 export const lastHostOf = (where: Whereabouts): string => (where.kind === 'at' ? where.host : where.from);
 
-/** An agent of version 0.1 copies the digest of the previous host along, so a digest counts only for the host that it names. */
+/** A record of version 0.1 may have the digest of the previous host, so a digest counts only for the host that it names. */
 export const digestOf = ({ declared, where }: Place): string | undefined =>
   declared?.host === lastHostOf(where) ? declared.digest : undefined;
 

@@ -477,7 +477,7 @@ export class HostPlacement implements PlacementControl {
     const { epoch, from } = where;
     const noRoom = await this.#callbacks.roomFor(subject);
     if (this.#movables.get(subject) !== movable) return;
-    // A restraint or a file may be newer than the order, and a controller of version 0.1 reads neither.
+    // A restraint or a file may be newer than the order.
     const own = { restraints: this.#options.ownRestraints(), declarations: new Map([[host, declarationOf([movable])]]) };
     const [restraint] = whyNotTake(place, { host, asker: askerOf(place) }, own);
     const why = noRoom === undefined ? restraint && `is not taken ${restraint.text}` : `there is no room: ${noRoom}`;

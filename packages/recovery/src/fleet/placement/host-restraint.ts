@@ -21,7 +21,6 @@ export interface HostRestraint {
   readonly closure?: Readonly<Record<'host' | 'text' | 'next', string>>;
 }
 
-/** Agents of version 0.1 list these keys too, find no place in them, and pass over them. */
 export const RESTRAINTS_PREFIX: string = `${PLACEMENT_PREFIX}restraints/`;
 
 export function restraintKey({ host, scope, restraint, killSwitch }: HostRestraint): string {

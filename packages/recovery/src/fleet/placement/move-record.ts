@@ -10,7 +10,6 @@
 //   ready       the target        the source ends its copy, if it has one, and passes the operator's decisions on
 //   done, failed
 //
-// An older agent copies these fields without reading them. It is never a source or a target, because it states no `Availability`.
 import type { Millis } from '@reknit/base';
 import type { Restraint } from '../../recover/restraint.js';
 

@@ -80,7 +80,7 @@ export interface Place {
   readonly decisions?: Decisions | undefined;
   /** The files that keep it on its host. Read them with `filesKeeping`. */
   readonly files?: KeptFiles | undefined;
-  /** Only a job has this. An older agent passes it on unchanged. */
+  /** Only a job has this. */
   readonly runs?: RunRecord | undefined;
 }
 

@@ -27,7 +27,7 @@ export interface HealthCondition extends Coded {
   readonly outage?: true;
   /** The store, a keyspace or a database serves reads, but refuses writes. */
   readonly refusesWrites?: true;
-  /** Nobody is paged for it: a maintenance, an orderly stop, a start within its limit, or an agent of an older version. */
+  /** Nobody is paged for it: a maintenance, an orderly stop, or a start within its limit. */
   readonly expected?: true;
   /** Every instance was stopped on request, so people read `stopped` in the place of `down`. */
   readonly isStopped?: true;

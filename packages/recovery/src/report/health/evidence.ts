@@ -74,7 +74,7 @@ export interface SubjectReport {
   readonly fullKeyspaces?: readonly string[] | undefined;
   /** The components, or `store`, whose failure would explain its own. */
   readonly needs?: readonly Name[] | undefined;
-  /** Those of `needs` that only a trace has found. They are there for agents of 0.4.0, which would page for each link of a chain. */
+  /** Those of `needs` that only a trace has found, and that do not count. Only an agent of 0.7.0 sends any. */
   readonly tracedNeeds?: readonly Name[] | undefined;
   /** The host that has it, if it is `elsewhere`. */
   readonly placedOn?: Name | undefined;
@@ -211,7 +211,7 @@ export interface HostReport {
   readonly fallBacks?: readonly FallBackReport[] | undefined;
   /** This is absent while there is nothing to say. */
   readonly agent?: AgentReport | undefined;
-  /** This is absent outside a fleet, and from the report of an older agent. */
+  /** This is absent outside a fleet. */
   readonly declaration?: DeclarationReport | undefined;
   readonly subjects: readonly SubjectReport[];
   /** This is absent if the agent uses no store. */
@@ -251,7 +251,7 @@ export interface HostEvidence {
   readonly ageMs?: Millis | undefined;
   /** Its agent has announced that it stops. */
   readonly hasLeft?: boolean | undefined;
-  /** Its last report. An agent of an older version sends none. */
+  /** Its last report. */
   readonly report?: HostReport | undefined;
   /** Why its agent is not heard, if the caller knows. */
   readonly problem?: Problem | undefined;

@@ -43,8 +43,6 @@ export function assign(step: Step, question: Question): Assignment {
   const owner = ownerOf(concerned, subject);
   if (owner === undefined) return withoutOwner(step, component, question);
   if (!following.includes(owner)) return leaveOut(step, component, `host ${owner.host} does not run this revision`);
-  if (step.isClosing && !owner.takesClosingSteps)
-    return finish(step, 'skipped', `the agent of ${owner.host} is too old to judge it`);
   return { kind: 'attempt', host: owner.host };
 }
 

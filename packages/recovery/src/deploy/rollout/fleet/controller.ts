@@ -197,7 +197,7 @@ export class FleetController {
     const now = this.#options.runtime.clock.now();
     const since = this.#waitsSince ?? now;
     const assigned = assign(step, { record, hosts, isComplete: hosts.length === reports.size, waitedMs: now - since });
-    // The stop passes the guard on its host. But it cannot change the order of the steps, and an older one does not ask.
+    // The stop passes the guard on its host. But it cannot change the order of the steps.
     const stop = { subject: step.subject, others: standInsFor(step, record.declaration, rules) };
     const isNew = assigned.kind === 'attempt' && !hosts.some(({ isAttempting, isFollowing }) => isAttempting && isFollowing);
     const awaited = isNew ? await this.#options.awaitedBy({ ...stop, host: assigned.host }) : [];
@@ -276,8 +276,7 @@ export class FleetController {
       try {
         // A host that has only just started is worth a call before a revision is made without it.
         if (!isHeard && check === undefined) throw new Error('its agent does not answer');
-        if (isHeard && report?.stamp === undefined)
-          throw new Error('its agent is older, or was started without  fleet.remoteCommands');
+        if (isHeard && report?.stamp === undefined) throw new Error('its agent was started without  fleet.remoteCommands');
         const share = shareOf(declarationOf(record), name);
         const survey = await this.#options.order(name, { kind: 'survey', stamp: record?.stamp ?? NO_STAMP, share, check });
         if (isBehind(survey, record) && report?.problem !== undefined) this.#reasons.set(name, report.problem);

@@ -88,11 +88,11 @@ export interface HostSurvey extends Omit<MachineStanding, 'hasEnded'> {
   readonly drift: readonly InstanceDrift[];
   readonly changes: readonly Change[];
   readonly refusal?: string | undefined;
-  /** The releases in `target` that this host has withdrawn. Older agents name none. */
+  /** The releases in `target` that this host has withdrawn. */
   readonly returns?: readonly WithdrawnRelease[] | undefined;
   readonly subjects: readonly SubjectStatus[];
   readonly restraints: Restraints;
   readonly drained: readonly string[];
-  /** An older agent would try the probes of an instance that is down for ten minutes. */
-  readonly takesClosingSteps?: true;
+  /** A controller of 0.7.0 skips the closing steps of a host without this. */
+  readonly takesClosingSteps: true;
 }
