@@ -12,7 +12,6 @@ import { runReal } from '../truth/real/index.js';
 import { drawWalk } from '../truth/walk.js';
 import { fleetOn, type Plan } from '../truth/world.js';
 
-
 /** The agent looks only at its own branch, and a restore takes the newest one without asking. */
 const BLIND_TO_TRIALS = {
   name: 'blind-to-trials',
