@@ -1,6 +1,6 @@
 // Finds all that would keep the fleet from taking a single machine's deployment over, while that still serves.
 import { randomBytes } from 'node:crypto';
-import { shellWord } from '@reknit/base';
+import { parseJson, shellWord } from '@reknit/base';
 import { checkComponentPorts, type Problem } from '../install/check-network.js';
 import { type RemoteHost, stagedName } from '../install/remote-host.js';
 import { failureOf } from '../install/ssh.js';
@@ -32,13 +32,16 @@ export async function findProblems(growth: Growth): Promise<readonly Problem[]> 
   ];
   // The fleet may have begun already, and then holds the ports. `apply` makes its own checks.
   if (single.isRetired) return ofData;
-  const ofHosts = await Promise.all(hosts.map(async (host) => on(host.name, await obstaclesOn(host, growth))));
+  const obstacles = await Promise.all(hosts.map((host) => obstaclesOn(host, growth)));
+  const common = new Set(hosts.length === 1 ? [] : obstacles[0]!.filter((text) => obstacles.every((all) => all.includes(text))));
+  const ofHosts = hosts.flatMap(({ name }, at) => on(name, [...new Set(obstacles[at]).difference(common)]));
   return [
     ...ofData,
     ...on(first.name, [await single.whyNotAsDeclared()]),
     ...on(first.name, whyUnreachable(single.origin, grown, first.machine.facts.loopbackPorts ?? [])),
     ...on(first.name, await whyNotAdmitted(growth)),
-    ...ofHosts.flat(),
+    ...on(null, [...common]),
+    ...ofHosts,
     ...on(null, await whyBackupsApart(growth)),
     ...(await checkComponentPorts(folder, grown, hosts)),
   ];
@@ -74,7 +77,8 @@ async function obstaclesOn(host: RemoteHost, { folder, single, first }: Growth):
   const replaces = host === first ? ['--replaces', single.dataDir] : [];
   const ended = await host.reknit(['config', 'check', path, '--host', host.name, '--json', ...replaces]);
   await host.discard(staged);
-  const texts: readonly string[] = ended.code === 0 ? (JSON.parse(ended.output).obstacles ?? []) : [failureOf(ended)];
+  // An unsafe setting is an obstacle that also fails the check.
+  const texts: readonly string[] = Object(parseJson(ended.output)).obstacles ?? (ended.code === 0 ? [] : [failureOf(ended)]);
   return texts.map((text) => text.replaceAll(path, folder.file));
 }
 
