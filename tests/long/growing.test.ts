@@ -23,15 +23,6 @@ const BALLAST_MB = Number(process.env.TESTS_BALLAST_MB ?? 0);
 const WALL = 'to 10.0.0.3 ipproto tcp dport 8010 prohibit';
 const UP = 'MARK=of-the-shell reknit up -d -f reknit.yaml';
 
-const MISTAKES: readonly (readonly [what: string, edit: (text: string) => string, cause: RegExp])[] = [
-  ['a job fails in the fleet', (text) => text.replace('migrate --settings', 'migrate --mistake --settings'), /--mistake/],
-  [
-    'a program exits soon after its start there',
-    (text) => text.replace(/command: celery .*/, 'command: sleep 2'),
-    /worker-1 has not stayed up/,
-  ],
-];
-
 function blocksOf(heading: string): readonly string[] {
   const section = PAGE.split(/^## /m).find((each) => each.startsWith(`${heading}\n`))!;
   return [...section.matchAll(/^```.*\n([\s\S]*?)^```$/gm)].map(([, block]) => block!);
@@ -82,11 +73,6 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
 
   const statusOn = async (host: MachineName): Promise<Status> =>
     JSON.parse((await site.start('ssh', host, 'reknit status --json').ended()).output);
-  const startGrowing = (): Running => site.start(...GROW.trim().split(' '));
-
-  async function interrupt(command: Running): Promise<void> {
-    expect((await command.kill('SIGINT')).errors).toContain('run the command again to continue');
-  }
 
   function longestPause(since: number): number {
     const times = [since, ...acknowledged().flatMap(({ at }) => (at > since ? at : []))];
@@ -182,20 +168,19 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
     expect(longestPause(since)).toBeLessThan(10_000);
   });
 
-  for (const [what, breakIt, cause] of MISTAKES)
-    step(`if ${what}, the machine runs on its own again, as it was started and with every note`, async () => {
-      const [path, good] = [site.atDesk('fleet/grow.yaml'), readFileSync(site.atDesk('fleet/grow.yaml'), 'utf8')];
-      writeFileSync(path, breakIt(good));
-      const failure = await site.type(`! ${GROW}`);
-      expect(failure).toMatch(cause);
-      expect(failure).toContain('a runs on its own again');
-      expect(await asOwner('reknit exec web -- printenv MARK')).toContain('of-the-shell');
-      await untilWritten();
-      await expectAllNotes('10.0.0.1');
-      writeFileSync(path, good);
-    });
+  step('if a program exits soon after its start in the fleet, the machine runs as it was started, with every note', async () => {
+    const [path, good] = [site.atDesk('fleet/grow.yaml'), readFileSync(site.atDesk('fleet/grow.yaml'), 'utf8')];
+    writeFileSync(path, good.replace(/command: celery .*/, 'command: sleep 2'));
+    const failure = await site.type(`! ${GROW}`);
+    expect(failure).toMatch(/worker-1 has not stayed up/);
+    expect(failure).toContain('a runs on its own again');
+    expect(await asOwner('reknit exec web -- printenv MARK')).toContain('of-the-shell');
+    await untilWritten();
+    await expectAllNotes('10.0.0.1');
+    writeFileSync(path, good);
+  });
 
-  step('the takeover goes on without the command, and needs no copy of the database', async () => {
+  step('the app serves on all hosts before the database is copied, and Ctrl-C does not disturb it', async () => {
     // A copy that does not end stands for a database of any size.
     const held = '#!/bin/sh\ntouch /mnt/shop/copying\nuntil [ -e /mnt/copy ]; do sleep 0.2; done\nexec "$0.real" "$@"\n';
     writeFileSync(site.atDesk('held'), held);
@@ -203,20 +188,15 @@ describe.skipIf(!canHaveMachines())('a stack on one machine', () => {
       install /dev/stdin /opt/pg/pg_basebackup; mount --bind /opt/pg $bin`;
     await site.type(`for h in b c; do ssh $h '${hold}' < held; done`);
     const since = Date.now();
-    const first = startGrowing();
-    await expect
-      .poll(() => site.start('ssh', 'a', 'test ! -e /srv/shop/reknit.yaml').ended(), QUICKLY)
-      .toMatchObject({ code: 0 });
-    await interrupt(first);
-    await expectAllNotes('10.0.0.3');
+    const grow = site.start(...GROW.trim().split(' '));
+    await grow.said(/the fleet has taken over/, 0, PATIENCE.timeout);
     await untilWritten();
     console.log(`the writes paused for ${longestPause(since)} ms`);
     expect(longestPause(since)).toBeLessThan(PAUSE_MS_MAX);
 
     const continued = Date.now();
-    const second = startGrowing();
     await expect.poll(() => site.start('test', '-e', '/mnt/shop/copying').ended(), PATIENCE).toMatchObject({ code: 0 });
-    await interrupt(second);
+    expect((await grow.kill('SIGINT')).errors).toContain('run the command again to continue');
     await untilWritten();
     await expectAllNotes('10.0.0.2');
     await site.type('ssh b test ! -e /srv/shop/var/db/PG_VERSION; touch /mnt/copy');

@@ -1,3 +1,4 @@
+import { withFields } from '@reknit/config/read';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
 import { findMissingPrograms } from '../src/grow/checks.js';
@@ -9,6 +10,7 @@ import {
   readOrigin,
   whyDataLeft,
   whyUnreachable,
+  withOriginFirst,
   withoutReplicas,
   withoutSoaks,
 } from '../src/grow/declaration.js';
@@ -51,6 +53,14 @@ test('every path keeps its meaning in the folder of the fleet, also through an a
 test("a database's proxy takes its port, and the new ports are free", () => {
   expect(component('db')).toMatchObject({ ports: [5435], replication: { adopt: 'b', proxyPort: 5432, routePort: 5434 } });
   expect(component('cache')).toMatchObject({ ports: [5437], replication: { adopt: 'b', proxyPort: 5433, routePort: 5436 } });
+});
+
+test('the takeover starts the first instance of each program on the machine, wherever the draft puts it', () => {
+  const moved = withFields(TEXT, { web: { hosts: ['c', 'b'] }, admin: { hosts: ['a'] } });
+  const draft = moved.replace(/^components:\n/m, '$&  added: { command: ./added, hosts: [c] }\n');
+  const { components } = parsed(withOriginFirst(ORIGIN, parsed(draft), draft));
+  const placed = components.map(({ name, policy }) => `${name} ${policy.hosts}`);
+  expect(placed).toEqual(['added c', 'db b,a,c', 'cache b,a,c', 'web b,c', 'admin b,a']);
 });
 
 test('components keep their user, and a program without a proxy stays on its host', () => {

@@ -9,7 +9,7 @@ import { GROWTH_RECORD, type GrowthRecord, whyUnfinished } from '../src/cluster/
 import { mergeDraft } from '../src/grow/draft.js';
 import { outdatedIn } from '../src/grow/give-back.js';
 import { undeclaredIn } from '../src/grow/losses.js';
-import { type FleetView, nextStep, PATIENCE_MS, type Seen, type Step } from '../src/grow/next-step.js';
+import { type FleetView, MAJORITY_WITHIN_MS, nextStep, PATIENCE_MS, type Seen, type Step } from '../src/grow/next-step.js';
 
 const STAGES = GROWTH_RECORD.entries.stage.options;
 const LAUNCH = { words: [], env: {}, umask: '022' };
@@ -22,13 +22,13 @@ function combinations<Value>(choices: { readonly [Key in keyof Value]: readonly 
 }
 
 const FLEETS = combinations<FleetView>({
-  ...{ hasComponents: BOTH, isChanging: BOTH, hasProcesses: BOTH, absentHosts: [[], ['b']] },
+  ...{ hasComponents: BOTH, isChanging: BOTH, hasProcesses: BOTH, hasMajority: BOTH, absentHosts: [[], ['b']] },
   unsteady: [[], ...BOTH.map((hasFailed) => [{ subject: 'web-1', hasFailed }])],
 });
 type Case = Seen & Pick<GrowthRecord, 'stage' | 'launch'>;
 const CASES = combinations<Case>({
   ...{ stage: STAGES, launch: [undefined, LAUNCH], isRetired: BOTH, isStopped: BOTH },
-  ...{ fleet: [undefined, ...FLEETS], failure: [undefined, 'a job has failed'], waitedMs: [0, PATIENCE_MS] },
+  ...{ fleet: [undefined, ...FLEETS], failure: [undefined, 'a job has failed'], waitedMs: [0, MAJORITY_WITHIN_MS, PATIENCE_MS] },
 });
 
 const nameOf = (step: Step): string => (step.kind === 'record' ? step.change.stage : step.kind);
@@ -36,7 +36,7 @@ const nameOf = (step: Step): string => (step.kind === 'record' ? step.change.sta
 describe('in every situation', () => {
   const isIdle = ({ fleet }: Case): boolean => fleet !== undefined && !fleet.hasComponents && !fleet.isChanging;
   const serves = ({ fleet, isRetired }: Case): boolean =>
-    isRetired && fleet?.hasComponents === true && fleet.unsteady.length === 0;
+    isRetired && fleet?.hasComponents === true && fleet.hasMajority && fleet.unsteady.length === 0;
   test.each<[string, string, (each: Case) => boolean]>([
     [
       'a serving machine stops only for a whole fleet',
@@ -44,8 +44,18 @@ describe('in every situation', () => {
       (it) => isIdle(it) && (it.isRetired || it.fleet!.absentHosts.length === 0),
     ],
     ['the fleet starts only after the machine has stopped', 'deploy', (it) => it.isRetired && it.isStopped && isIdle(it)],
-    ['it never goes back while the fleet serves', 'going-back', (it) => !serves(it)],
-    ['it never goes back from a fleet that it cannot see', 'going-back', (it) => !it.isRetired || it.fleet?.isChanging === false],
+    ['it never goes back while the fleet serves with a majority', 'going-back', (it) => !serves(it)],
+    ['it never goes back from a fleet that it cannot see', 'going-back', (it) => !it.isRetired || it.fleet !== undefined],
+    [
+      'it interrupts a rollout only once the majority has stayed away',
+      'going-back',
+      (it) => !(it.isRetired && it.fleet?.isChanging) || (!it.fleet.hasMajority && it.waitedMs > 0),
+    ],
+    [
+      'a machine that can go back does not wait long for a majority',
+      'wait',
+      (it) => it.stage !== 'taking-over' || !it.isRetired || !it.launch || it.fleet?.hasMajority !== false || it.waitedMs === 0,
+    ],
     ['it stops no fleet that it cannot replace', 'going-back', (it) => !(it.isRetired && it.fleet?.hasComponents) || !!it.launch],
     [
       'the loss of a host gets its time',
@@ -56,9 +66,9 @@ describe('in every situation', () => {
     ['the file returns only beside a fleet that runs nothing', 'reinstate', (it) => isIdle(it) && !it.fleet!.hasProcesses],
     ['the machine starts only with its file', 'start', (it) => it.stage === 'going-back' && !it.isRetired],
     [
-      'the takeover counts only once the fleet has the components',
+      'the takeover counts only once the fleet has the components and a majority',
       'copying',
-      (it) => it.isRetired && it.fleet?.hasComponents === true,
+      (it) => it.isRetired && it.fleet?.hasComponents === true && it.fleet.hasMajority,
     ],
   ])('%s', (_, step, isAllowed) => {
     const cases = CASES.filter((each) => nameOf(nextStep(each, each)) === step);
@@ -81,7 +91,7 @@ function takeOver(flaw: 'none' | 'rollout' | 'crash', killedAt: number, silentLo
     if (at === killedAt) run = { isStopped: false, failure: undefined };
     const { hasComponents, isRetired } = machine;
     const unsteady = hasComponents && flaw === 'crash' ? [{ subject: 'web-1', hasFailed: true }] : [];
-    const fleet = { hasComponents, hasProcesses: hasComponents, isChanging: false, absentHosts: [], unsteady };
+    const fleet = { hasComponents, hasProcesses: hasComponents, isChanging: false, hasMajority: true, absentHosts: [], unsteady };
     const isSilent = at >= killedAt && at < killedAt + silentLooks;
     const step = nextStep(record, { ...run, isRetired, fleet: isSilent ? undefined : fleet, waitedMs: 0 });
     if (step.kind === 'record') record = { ...record, ...step.change };

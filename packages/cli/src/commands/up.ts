@@ -28,7 +28,7 @@ import {
   refuseAgentOfOtherContainer,
   rememberTryHere,
   requireLinux,
-  resumeTakeover,
+  resumeTakeovers,
   storageFlagsOf,
   type UpPlan,
   withJoining,
@@ -66,7 +66,8 @@ export async function up({ detach, ...given }: UpOptions): Promise<number> {
   if (detach === true) return await runDetached(options);
   rememberTryHere(options);
   const start = await declaredStart(options).catch((error: unknown) => storedStart(error, options));
-  resumeTakeover(start[0].dataDir);
+  const [{ dataDir, settings }] = start;
+  if (settings.host !== undefined || settings.asStored === true) resumeTakeovers(dataDir);
   return await runInForeground(...start);
 }
 

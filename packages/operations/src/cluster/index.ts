@@ -74,7 +74,7 @@ export { awaitOwnName } from './start/await-own-name.js';
 export { withJoining } from './start/join-or-found.js';
 export { judgeStart } from './start/judge-start.js';
 export { NO_FILE, type PlanOptions, planUp, type UpPlan } from './start/plan-up.js';
-export { resumeTakeover } from './start/resume-takeover.js';
+export { resumeTakeovers } from './start/resume-takeover.js';
 export { acquireRunLock } from './start/run-lock.js';
 export { completeSettings, lineOf, type ReadSettings, readSettings, readSettingsFile } from './start/settings.js';
 export { deployedDeclaration, namedStartDeclaration, startDeclaration } from './start/start-declaration.js';

@@ -116,6 +116,13 @@ export function withoutReplicas({ host, file }: ReadOrigin, text: string): strin
   return withFields(text, Object.fromEntries(file.components.filter(isDatabase).map(({ name }) => [name, alone])));
 }
 
+/** The first of a program's hosts gets its first instance, and during the takeover no other host can run that. */
+export function withOriginFirst({ host, file }: ReadOrigin, grown: ReknitFile, text: string): string {
+  const programs = grown.components.filter((each) => !isDatabase(each) && !isOnlyObserved(each));
+  const here = programs.filter((each) => hostsOf(each).includes(host) || file.components.some(({ name }) => name === each.name));
+  return withFields(text, Object.fromEntries(here.map((each) => [each.name, { hosts: [...new Set([host, ...hostsOf(each)])] }])));
+}
+
 /** A rollout starts one instance after the other, so clients would wait for the sum of all soaks. The last `soak` of a list counts. */
 export function withoutSoaks(grown: ReknitFile, text: string): string {
   const { components } = Object(valuesOf(text));

@@ -56,10 +56,13 @@ export interface Growth extends Fleet {
   readonly grown: ReknitFile;
 }
 
-const absentError = (names: readonly string[], need: string): OperationError =>
+const absentHostsOf = ({ present, hosts }: Pick<Fleet, 'present' | 'hosts'>): readonly string[] =>
+  present.machines.map(({ name }) => name).filter((name) => hosts.every((each) => each.name !== name));
+
+const absentError = (names: readonly string[], need: string, then: string = ''): OperationError =>
   new OperationError(
     `the fleet does not answer on ${names.join(', ')}, and ${need}`,
-    'bring back a host that cannot be reached; for any other, run  reknit install',
+    `bring back a host that cannot be reached; for any other, run  reknit install${then && ` ${then}`}`,
   );
 
 /** @throws OperationError */
@@ -104,9 +107,16 @@ async function withMachine(found: Omit<Fleet, 'first' | 'single' | 'record'>): P
 }
 
 /** Each host may have a copy of the data. @throws OperationError */
-export function requireAllHosts({ present, hosts }: Fleet): void {
-  const absent = present.machines.map(({ name }) => name).filter((name) => hosts.every((each) => each.name !== name));
+export function requireAllHosts(fleet: Fleet): void {
+  const absent = absentHostsOf(fleet);
   if (absent.length > 0) throw absentError(absent, 'all hosts are needed');
+}
+
+/** A rollout of all hosts needs their controller. @throws OperationError */
+export function requireMajority({ present, hosts, record, command }: Fleet): void {
+  if (hosts.length * 2 > present.machines.length) return;
+  const undo = record?.isAlone ? `; or go back without them with  ${command} --undo` : '';
+  throw absentError(absentHostsOf({ present, hosts }), 'the replicas need a majority', undo);
 }
 
 export function newRecord({ single, command, present }: Fleet, stage: Stage, text: string): GrowthRecord {
@@ -131,7 +141,10 @@ export async function orderMachine(fleet: Fleet, order: GrowthRecord | 'go-on' |
   const again = await reopen(first, present);
   const { growth } = again.machine.facts;
   if (isLedByMachine(growth?.stage))
-    throw new OperationError(`${first.name} has broken off: ${whyUnfinished(growth)![0]}`, 'run this again');
+    throw new OperationError(
+      `this command has lost its process on ${first.name}, where ${whyUnfinished(growth)![0]}`,
+      `${first.name} goes on by itself; run this again to follow it`,
+    );
   if (code !== 0)
     throw new OperationError(
       `${first.name} has refused this step, and has stopped nothing`,

@@ -28,17 +28,20 @@ import {
 
 /** Stops all that the fleet runs, and leaves the machine ready to start. It can be repeated. @throws OperationError */
 export async function giveBack(fleet: Fleet): Promise<Fleet> {
-  requireAllHosts(fleet);
+  const isAlone = fleet.record?.isAlone === true;
+  if (!isAlone) requireAllHosts(fleet);
   // Only a takeover that version 0.7.0 has broken off has no record.
   const growth = fleet.record === undefined ? readGrowth(fleet, fleet.draftFile) : takenOver(fleet);
   if (fleet.record !== undefined) {
     requireSameComponents(growth);
     requireSameReleases(growth, fleet.record);
   }
-  const copies = await findCopies(growth);
-  if (copies.length > 0) await removeReplicas(growth, copies);
-  await requireNoReplica(growth);
-  return await orderMachine(fleet, newRecord(fleet, 'going-back', growth.folder.text));
+  if (!isAlone) {
+    const copies = await findCopies(growth);
+    if (copies.length > 0) await removeReplicas(growth, copies);
+    await requireNoReplica(growth);
+  }
+  return await orderMachine(fleet, { ...newRecord(fleet, 'going-back', growth.folder.text), isAlone });
 }
 
 /** After `--undo` the files of the folder and of the hosts still have the components, which go back into the draft. */
@@ -48,7 +51,8 @@ export async function forgetGrowth(fleet: Fleet): Promise<Fleet> {
     if (hasComponents(present.text)) saveDraft(fleet, present.text);
     const text = withoutComponents(present.text);
     saveText(present.file, text);
-    if (!(await deploy(fleet, { ...present, text }))) throw unfinished(fleet, 'not all hosts have the empty file');
+    if (record?.isAlone !== true && !(await deploy(fleet, { ...present, text })))
+      throw unfinished(fleet, 'not all hosts have the empty file');
   }
   const hosts = await Promise.all(fleet.hosts.map((host) => reopen(host, present)));
   return await orderMachine({ ...fleet, hosts, first: hosts[fleet.hosts.indexOf(fleet.first)]! }, 'forget');

@@ -1,6 +1,6 @@
 // `reknit grow`: an empty fleet takes over the deployment of one of its machines, in two rollouts. The first adopts the databases where they
-// lie and starts the programs. It makes no copy, so its time does not depend on a copy's, and the machine can simply start again if it
-// fails. The machine leads that itself, in takeover.ts. The second adds the replicas while the programs serve.
+// lie and starts the programs, on that machine alone. It makes no copy, so its time does not depend on a copy's, and the machine can simply
+// start again if it fails. The machine leads that itself, in takeover.ts. The second adds the other hosts while the programs serve.
 //
 // Each run begins with the stage that the machine has recorded, so any folder of the fleet can continue what another has begun.
 import { rmSync } from 'node:fs';
@@ -26,6 +26,7 @@ import {
   readGrowth,
   reopen,
   requireAllHosts,
+  requireMajority,
   takenOver,
 } from './fleet.js';
 import { forgetGrowth, giveBack } from './give-back.js';
@@ -164,8 +165,10 @@ async function finish(fleet: Fleet): Promise<Grown> {
 const isInstalled = (text: string, installed: string): boolean => areEquivalent(withDeclarationOf(text, installed), installed);
 
 /** A host that is away catches up by itself, so it does not keep the growth from ending. */
-async function addReplicas(growth: Growth): Promise<void> {
-  const { folder, first, record, command, options } = growth;
+async function addReplicas(found: Growth): Promise<void> {
+  requireMajority(found);
+  const growth = found.record?.isAlone ? await orderMachine(found, { ...found.record, isAlone: false }) : found;
+  const [{ folder }, { first, record, command, options }] = [found, growth];
   options.onStep('done', `the fleet has taken over; deploying all of ${folder.file}, with the replicas`);
   const isEverywhere = await deploy(growth, folder);
   if (!isEverywhere && !isInstalled(folder.text, installedOn(await reopen(first, folder))))

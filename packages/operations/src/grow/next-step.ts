@@ -2,7 +2,10 @@
 // one needs to know nothing of it. Two rules hold:
 //
 // 1. The single machine stops only for a fleet that answers on all hosts, and starts only once the fleet is known to run nothing.
-// 2. The fleet is stopped only on evidence that a component serves nowhere, and only if the single machine can be started instead.
+// 2. The fleet is stopped only if a component serves nowhere or the majority is lost, and only if the single machine can be started instead.
+//
+// The takeover gives the components to the machine's own agent alone. That agent thus knows all that the fleet runs, and can stop it
+// whichever hosts are lost.
 import type { Unsteady } from '@reknit/recovery/rollout';
 import type { GrowthRecord } from '../cluster/deployment/growth-record.js';
 
@@ -11,6 +14,7 @@ export interface FleetView {
   readonly isChanging: boolean;
   /** An instance of the machine's components has a process. */
   readonly hasProcesses: boolean;
+  readonly hasMajority: boolean;
   readonly absentHosts: readonly string[];
   readonly unsteady: readonly Unsteady[];
 }
@@ -36,6 +40,9 @@ export type Step =
 /** Within this time a lost host's instances run on another, and a host that has rebooted has started its own. */
 export const PATIENCE_MS = 180_000;
 
+/** Within this time the store has another leader, or the member of a host that has rebooted has found the others. */
+export const MAJORITY_WITHIN_MS = 30_000;
+
 const NO_ANSWER = 'the fleet does not answer';
 
 const wait = (reason: string): Step => ({ kind: 'wait', reason });
@@ -51,16 +58,19 @@ export function nextStep({ stage, launch }: Pick<GrowthRecord, 'stage' | 'launch
 /** The single machine still serves. */
 function beginning({ fleet, failure, waitedMs }: Seen): Step {
   if (failure !== undefined) return goBack(failure);
-  if (fleet === undefined) return waitedMs < PATIENCE_MS ? wait(NO_ANSWER) : goBack(NO_ANSWER);
-  if (fleet.absentHosts.length > 0) {
-    const reason = `host ${fleet.absentHosts.join(', ')} does not answer`;
-    return waitedMs < PATIENCE_MS ? wait(reason) : goBack(reason);
+  if (fleet === undefined || fleet.absentHosts.length > 0) {
+    const reason = fleet === undefined ? NO_ANSWER : `host ${fleet.absentHosts.join(', ')} does not answer`;
+    return waitedMs < MAJORITY_WITHIN_MS ? wait(reason) : goBack(reason);
   }
   return fleet.hasComponents || fleet.isChanging ? goBack('another change of the fleet came first') : { kind: 'retire' };
 }
 
 function takeover({ isStopped, fleet, failure, waitedMs }: Seen, canGoBack: boolean): Step {
   if (fleet === undefined) return wait(NO_ANSWER);
+  if (!fleet.hasMajority) {
+    const reason = `the fleet has no majority${fleet.absentHosts.length > 0 ? `, and no answer from ${fleet.absentHosts.join(', ')}` : ''}`;
+    return waitedMs < MAJORITY_WITHIN_MS || !canGoBack ? wait(reason) : goBack(reason);
+  }
   if (fleet.isChanging) return wait('a rollout is under way');
   if (!fleet.hasComponents) return failure === undefined ? { kind: isStopped ? 'deploy' : 'retire' } : goBack(failure);
   const [unsteady] = fleet.unsteady;

@@ -8,6 +8,7 @@ import type { KeptFiles } from '@reknit/recovery';
 import { grownMarkIn, type Launch } from '../cluster/deployment/growth-record.js';
 import { OF_THE_AGENT } from '../cluster/orders/exec.js';
 import { invalidError } from '../common/operation-error.js';
+import { UNIT } from '../install/fleet-folder.js';
 import { HOMES } from '../install/host-paths.js';
 import { type Ended, failureOf } from '../install/ssh.js';
 import { backupFoldersIn, type ReadOrigin, readOrigin } from './declaration.js';
@@ -29,6 +30,11 @@ interface Host {
 
 const START = `const { words: [program, ...words], env } = JSON.parse(fs.readFileSync(0, "utf8"));
 process.exitCode = child_process.spawnSync(program, words, { env, stdio: ["ignore", 1, 2] }).status ?? 1;`;
+
+/** The takeover runs in the operator's session or in the fleet's unit, and what it starts must outlive both. systemd-run would expand the variables in an argument. */
+const inOwnScope = (script: string): string => `scope='systemd-run --scope --quiet --collect --property=Delegate=yes'
+$scope true </dev/null 2>/dev/null || scope=
+SCRIPT=${shellWord(script)} exec $scope sh -ec 'eval "$(printenv SCRIPT)"'`;
 
 /** Adds `givenBack` to what an agent remembers of a database's role. An agent takes an unreadable file for an empty memory too. */
 const NOTE_GIVEN_BACK = `const [file, givenBack] = process.argv.slice(1);
@@ -94,10 +100,12 @@ export class SingleMachine {
   }
 
   /** Stops the deployment. The file goes first, so that no unit starts it again. It can be repeated. @throws OperationError */
-  async retire(command: string): Promise<void> {
+  async retire(command: string, launch: Launch | undefined): Promise<void> {
     const [own, old] = [this.origin.path, retired(this.origin.path)].map(shellWord);
     await this.#host.shell.run(`rename ${this.origin.path}`, `[ -e ${old} ] || mv -T ${own} ${old}\n${this.#syncFolder}`);
     await this.mark(command);
+    // After a reboot the unit may have read the file already, and have no agent yet that `down` would find.
+    if (launch?.unit !== undefined) await this.#host.shell.attempt(this.#systemctl(launch.unit, 'stop'));
     await this.#host.shell.run(`stop ${this.origin.path}`, this.#command('down'));
   }
 
@@ -143,21 +151,38 @@ export class SingleMachine {
   async readLaunch(): Promise<Launch | undefined> {
     const script = String.raw`pid=$(sed -n 's/.*"process":{[^}]*"pid":\([0-9]*\).*/\1/p' ${shellWord(`${this.dataDir}/agent/agent.json`)} || true)
 [ -n "$pid" ] && [ "$(stat -c %u "/proc/$pid")" = "$(stat -c %u ${shellWord(`${this.dataDir}/agent`)})" ] || exit 0
-for file in cmdline environ status; do base64 -w 0 "/proc/$pid/$file"; echo; done`;
+for file in cmdline environ status cgroup; do base64 -w 0 "/proc/$pid/$file"; echo; done`;
     const lines = (await this.#host.shell.attempt(script)).output.split('\n');
-    const [cmdline = '', environ = '', status = ''] = lines.map((line) => Buffer.from(line, 'base64').toString());
+    const [cmdline = '', environ = '', status = '', cgroup = ''] = lines.map((line) => Buffer.from(line, 'base64').toString());
     const words = cmdline.split('\0').slice(0, -1);
     const umask = /^Umask:\s+(\d+)$/m.exec(status)?.[1];
     if (words.slice(-3, -1).join(' ') !== 'agent --config' || umask === undefined) return undefined;
     const variables = environ.split('\0').map((pair) => pair.split(/=(.*)/s));
     const env = Object.fromEntries(variables.filter(([name]) => name && !OF_THE_AGENT.test(name)));
-    return { words: words.slice(0, -3), env, umask };
+    return { words: words.slice(0, -3), env, umask, unit: await this.#unitOf(cgroup) };
   }
 
-  /** Starts the deployment again. Its variables may be secret, so they travel on standard input. */
-  start({ words, env, umask }: Launch): Promise<Ended> {
+  /** An agent that was started by hand may be in the cgroup of another service, such as sshd or cron. */
+  async #unitOf(cgroup: string): Promise<Launch['unit']> {
+    const [, name] = /^\d+:.*\/([^/\n]+\.service)(?:\/|$)/m.exec(cgroup) ?? [];
+    const isOfUser = cgroup.includes('/user@');
+    if (name === undefined || (name === UNIT && !isOfUser)) return undefined;
+    const mainPid = `${this.#systemctl({ name, isOfUser }, 'show', '--property=MainPID')} | cut -d = -f 2`;
+    const { code } = await this.#host.shell.attempt(`grep -qzx up "/proc/$(${mainPid})/cmdline"`);
+    return code === 0 ? { name, isOfUser } : undefined;
+  }
+
+  /** Starts the deployment again, through its unit if it has one. Its variables may be secret, so they travel on standard input. */
+  async start({ words, env, umask, unit }: Launch): Promise<Ended> {
+    const ofUnit = unit && (await this.#host.shell.attempt(this.#systemctl(unit, 'start')));
+    if (ofUnit?.code === 0) return ofUnit;
     const input = JSON.stringify({ words: [...words, ...this.#up], env });
-    return this.#host.shell.attempt(this.#asOwner([NODE, '-e', START], umask), { input });
+    return await this.#host.shell.attempt(inOwnScope(this.#asOwner([NODE, '-e', START], umask)), { input });
+  }
+
+  #systemctl({ name, isOfUser }: NonNullable<Launch['unit']>, ...words: readonly string[]): string {
+    const ofUser = ['sh', '-c', 'XDG_RUNTIME_DIR=/run/user/$(id -u) exec systemctl --user "$@"', 'sh'];
+    return isOfUser ? this.#asOwner([...ofUser, ...words, name]) : ['systemctl', ...words, name].map(shellWord).join(' ');
   }
 
   /** The record must not be ahead of a name after a power cut. */

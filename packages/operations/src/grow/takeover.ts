@@ -1,19 +1,14 @@
 // The part of `reknit grow` that runs on the growing machine: all that lies between the stop of its own deployment and the moment at which
-// one side serves again. It outlives the operator's connection, and the fleet's unit continues it after a reboot. Its caller holds
+// one side serves again. It outlives the operator's connection, and the fleet's unit continues it after a kill or a reboot. Its caller holds
 // `LOCKS.takeover`, so only one run writes the record.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '@reknit/base';
-import { isUnderWay } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
-import { componentOf, VERIFICATION_DEFAULTS } from '@reknit/recovery';
-import { Steadiness } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { applyReadFile, type ChangeOptions, type ChangeResult, readDeployedFile } from '../cluster/deploy/apply.js';
-import { componentsIn, hostsFor } from '../cluster/deploy/changed-hosts.js';
 import { failureOfChange } from '../cluster/deploy/rollout-client.js';
-import { deploymentIn } from '../cluster/deployment/deployment.js';
 import {
   GROWTH_RECORD,
   type GrowthRecord,
@@ -29,8 +24,9 @@ import { sleep, uptimeMs } from '../common/sleep.js';
 import { withDeclarationOf, YAML } from '../install/fleet-folder.js';
 import { stagedName } from '../install/remote-host.js';
 import { failureOf } from '../install/ssh.js';
-import { databasesOf, withoutReplicas, withoutSoaks } from './declaration.js';
+import { databasesOf, withOriginFirst, withoutReplicas, withoutSoaks } from './declaration.js';
 import { withoutComponents } from './fleet.js';
+import { FleetWatch } from './fleet-watch.js';
 import { localShell } from './local-shell.js';
 import { type FleetView, nextStep, type Step } from './next-step.js';
 import { roleFileIn, SingleMachine } from './single-machine.js';
@@ -62,7 +58,8 @@ const openMachine = ({ host, path, dataDir }: GrowthRecord): Promise<SingleMachi
   SingleMachine.open({ name: host, shell: localShell(host) }, path, dataDir);
 
 async function obey(dataDir: string, { from, record }: Order): Promise<void> {
-  if (readGrowthRecord(dataDir)?.stage !== from)
+  const last = readGrowthRecord(dataDir);
+  if (last?.stage !== from || (record?.isAlone === true && last?.isAlone !== true))
     throw new OperationError('another  reknit grow  has come first', 'run this again');
   if (record === undefined) return rmSync(growthRecordIn(dataDir), { force: true });
   const single = await openMachine(record);
@@ -75,7 +72,7 @@ async function obey(dataDir: string, { from, record }: Order): Promise<void> {
   const launch = await single.readLaunch();
   if (launch === undefined && !single.isRetired)
     throw new OperationError(`the agent of ${record.path} does not run, so a failure could not be undone`, single.howToStart);
-  save(dataDir, { ...record, launch });
+  save(dataDir, { ...record, launch, isAlone: !single.isRetired });
 }
 
 const save = (dataDir: string, record: GrowthRecord): void => replaceNodeFile(growthRecordIn(dataDir), JSON.stringify(record));
@@ -86,22 +83,17 @@ function parsed({ text, configDir }: GrowthRecord): ReknitFile {
   throw invalidError(describeProblems('the recorded file', read.problems), 'go back with  reknit grow --undo');
 }
 
-const longestSoakIn = ({ components }: ReknitFile): number =>
-  Math.max(...components.map(({ policy }) => policy.soakMs ?? VERIFICATION_DEFAULTS.soakMs));
-
-/** What others start runs on with either side. */
-const isStartedHere = ({ observe, policy }: ReknitFile['components'][number]): boolean =>
-  (observe ?? policy.isOwned) === undefined;
-
 class Takeover {
   readonly #dataDir: string;
   readonly #options: TakeoverOptions;
   readonly #grown: ReknitFile;
-  readonly #steadiness: Steadiness;
+  readonly #watch: FleetWatch;
   #record: GrowthRecord;
   #single: SingleMachine;
   #isStopped = false;
   #attempts = 0;
+  /** The rollout is shown beside the looks, because it may wait for a majority that never returns. */
+  #deploying: Promise<void> | undefined;
   #failure: string | undefined;
   #lastWait: string | undefined;
   /** What the fleet has been doing, and since when. */
@@ -113,34 +105,34 @@ class Takeover {
     this.#single = single;
     this.#options = options;
     this.#grown = parsed(record);
-    this.#steadiness = new Steadiness(longestSoakIn(this.#grown));
+    this.#watch = new FleetWatch(dataDir, this.#grown);
   }
 
   async run(): Promise<void> {
     while (isLedByMachine(this.#record.stage)) {
-      const found = await this.#look().catch(reasonOf);
-      const fleet = typeof found === 'string' ? undefined : found;
-      const name = `${fleet?.isChanging} ${fleet?.hasComponents} ${fleet?.absentHosts}`;
+      const isDeploying = this.#deploying !== undefined;
+      const found = await this.#look();
+      const fleet = typeof found === 'string' ? undefined : { ...found, isChanging: found.isChanging || isDeploying };
+      const name = fleet?.hasMajority ? `${fleet.isChanging} ${fleet.hasComponents} ${fleet.absentHosts}` : typeof fleet;
       if (this.#phase?.name !== name) this.#phase = { name, since: uptimeMs() };
-      const waitedMs = uptimeMs() - this.#phase.since - longestSoakIn(this.#grown);
+      const waitedMs = uptimeMs() - this.#phase.since - (fleet?.hasMajority ? this.#watch.soakMs : 0);
       const seen = { isRetired: this.#single.isRetired, isStopped: this.#isStopped, failure: this.#failure, fleet, waitedMs };
       const step = nextStep(this.#record, seen);
-      await this.#take(step.kind === 'wait' && fleet === undefined ? { ...step, reason: `${step.reason} (${found})` } : step);
+      if (step.kind === 'wait' && isDeploying && fleet?.hasMajority) await Promise.race([this.#deploying, sleep(LOOK_EVERY_MS)]);
+      else await this.#take(step.kind === 'wait' && !fleet ? { ...step, reason: `${step.reason} (${found})` } : step);
     }
   }
 
-  async #look(): Promise<FleetView> {
-    const { shares, subjects, behind } = await hostsFor(deploymentIn(this.#dataDir), { fleet: true }).ask({ kind: 'read' });
-    const components = componentsIn(shares);
-    const own = components.filter(isStartedHere);
-    const names = this.#grown.components.filter(isStartedHere).map(({ name }) => name);
-    return {
-      hasComponents: components.length > 0,
-      isChanging: isUnderWay(deploymentIn(this.#dataDir).config.rollout),
-      hasProcesses: subjects.some(({ subject, process }) => process !== undefined && names.includes(componentOf(subject))),
-      absentHosts: behind.map(({ host }) => host),
-      unsteady: this.#steadiness.look(own, subjects, uptimeMs()),
-    };
+  /** @returns the reason if the fleet does not answer */
+  async #look(): Promise<FleetView | string> {
+    const { isRetired } = this.#single;
+    if (!isRetired && this.#record.stage === 'going-back') return 'it is not asked';
+    return await (isRetired && this.#isAlone ? this.#watch.lookAtOwnHost() : this.#watch.lookAtAllHosts()).catch(reasonOf);
+  }
+
+  /** A command on another host is not refused, and may have deployed to all. */
+  get #isAlone(): boolean {
+    return this.#record.isAlone === true && !this.#watch.hasCommonComponents;
   }
 
   async #take(step: Step): Promise<void> {
@@ -152,7 +144,8 @@ class Takeover {
       case 'retire':
         return await this.#retire();
       case 'deploy':
-        return await this.#deploy();
+        this.#deploying = this.#deploy().finally(() => (this.#deploying = undefined));
+        return;
       case 'empty':
         return await this.#empty();
       case 'reinstate':
@@ -179,18 +172,20 @@ class Takeover {
 
   async #retire(): Promise<void> {
     this.#options.onStep('done', `stopping the deployment on ${this.#record.host}, and starting it in the fleet`);
-    this.#failure = await this.#single.retire(this.#record.command).then(() => undefined, reasonOf);
+    this.#failure = await this.#single.retire(this.#record.command, this.#record.launch).then(() => undefined, reasonOf);
     this.#isStopped = this.#failure === undefined;
     this.#single = await openMachine(this.#record);
   }
 
   /** What the fleet runs afterwards decides, and not this outcome: a rollout that has lost a host fails, although it serves. */
   async #deploy(): Promise<void> {
-    const text = withoutSoaks(this.#grown, withoutReplicas(this.#single.origin, this.#record.text));
+    const { origin } = this.#single;
+    const text = withoutSoaks(this.#grown, withOriginFirst(origin, this.#grown, withoutReplicas(origin, this.#record.text)));
     try {
       const result = await this.#apply(withDeclarationOf(text, this.#installedText));
       this.#failure = failureOfChange({ kind: 'apply' }, { ...result, behind: [] });
     } catch (error) {
+      if (this.#record.stage !== 'taking-over') return;
       if (++this.#attempts >= ATTEMPTS_MAX) this.#failure = reasonOf(error);
       else await this.#wait(`trying again, because ${reasonOf(error)}`, RETRY_AFTER_MS);
     }
@@ -212,10 +207,11 @@ class Takeover {
   async #apply(text: string, confirm: readonly string[] = []): Promise<ChangeResult> {
     const file = join(this.#record.configDir, stagedName());
     replaceNodeFile(file, text);
+    const fleet = !this.#isAlone;
     try {
-      const { read, deployment } = await readDeployedFile(file, { data: this.#dataDir, fleet: true });
+      const { read, deployment } = await readDeployedFile(file, { data: this.#dataDir, fleet });
       return await this.#options.rollOut(this.#record.host, (options) =>
-        applyReadFile(read, deployment, { ...options, confirm }),
+        applyReadFile(read, deployment, { ...options, fleet, confirm }),
       );
     } finally {
       rmSync(file, { force: true });

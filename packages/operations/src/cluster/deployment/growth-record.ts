@@ -15,6 +15,8 @@ const LAUNCH = v.object({
   words: v.array(v.string()),
   env: v.record(v.string(), v.string()),
   umask: v.string(),
+  /** The unit of systemd whose main process is its `reknit up`. */
+  unit: v.optional(v.object({ name: v.string(), isOfUser: v.boolean() })),
 });
 export type Launch = v.InferOutput<typeof LAUNCH>;
 
@@ -36,6 +38,8 @@ export const GROWTH_RECORD = v.object({
   text: v.string(),
   /** It is present for as long as a failure would start the single machine again. */
   launch: v.optional(LAUNCH),
+  /** No other host has been given a component, so the machine can go back without them. It ends before the replicas are deployed. */
+  isAlone: v.optional(v.boolean()),
   /** Why the takeover has failed. It is absent after `--undo`. */
   failure: v.optional(v.string()),
   /** The single machine ran when it got its deployment back. */
@@ -57,9 +61,14 @@ type Obstacle = readonly [cause: string, cure: string];
 /** Returns undefined unless a growth is unfinished. */
 export function whyUnfinished(record: GrowthRecord | undefined): Obstacle | undefined {
   if (record === undefined || record.stage === 'grown') return undefined;
-  const { stage, host, path, command, failure } = record;
+  const { stage, host, path, command, failure, isAlone } = record;
   const origin = `${host}:${path}`;
   if (stage === 'taking-over') return [`the fleet is taking over ${origin}`, `follow and finish that with  ${command}`];
+  if (stage === 'copying' && isAlone)
+    return [
+      `the fleet has taken over ${origin}, but runs it only on ${host} so far`,
+      `finish it with  ${command} , or go back with  ${command} --undo`,
+    ];
   if (stage === 'copying')
     return [
       `the fleet has taken over ${origin}, but the step that adds the replicas is unfinished`,
@@ -99,8 +108,9 @@ export function refuseGrown(dataDir: string): void {
   if (obstacle !== undefined) throw invalidError(...obstacle);
 }
 
-/** @throws OperationError while the machine changes the fleet's declaration itself */
+/** @throws OperationError while the machine changes the fleet's declaration itself, or counts on the other hosts having none */
 export function refuseDuringTakeover(dataDir: string): void {
   const record = readGrowthRecord(dataDir);
-  if (isLedByMachine(record?.stage)) throw invalidError(...whyUnfinished(record)!);
+  if (isLedByMachine(record?.stage) || (record?.stage === 'copying' && record.isAlone))
+    throw invalidError(...whyUnfinished(record)!);
 }

@@ -4,6 +4,7 @@ import { digestOfSource } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { type AgentSettings, readAgentConfig } from '../agent/agent-config.js';
 import { withRecordedNames } from '../databases/instance-names.js';
+import { isLedByMachine, readGrowthRecord } from '../deployment/growth-record.js';
 import { componentsOn } from '../fleet/fleet-host.js';
 import type { UpPlan } from './plan-up.js';
 import { type StartComponents, withoutWithdrawn } from './withdrawn-components.js';
@@ -14,7 +15,9 @@ type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source' | 'ins
 export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): StartDeclaration {
   const path = resolve(file);
   const last = readAgentConfig(plan.dataDir);
-  const outlived = last?.source?.outlived;
+  const stage = readGrowthRecord(plan.dataDir)?.stage;
+  // A machine that grows gets the file with its components last.
+  const outlived = isLedByMachine(stage) || stage === 'copying' ? digestOfSource(path) : last?.source?.outlived;
   const isKept = last !== undefined && outlived !== undefined && outlived === digestOfSource(path);
   const { components = [], pages, backup } = isKept ? last : { ...read, ...plan };
   return { components, backup, ...(pages && { pages }), ...(plan.host && { source: { path, ...(isKept && { outlived }) } }) };
