@@ -9,7 +9,7 @@ const sets = await loadSets();
 export const options = {
   ...scoringOptions({ batch: 4 }),
   restricted: flag('turn fleet.remoteCommands off'),
-  older: text('DIR', 'run host c from the last release, built in this checkout'),
+  older: text('DIR', 'a built checkout of the last release, from which host c runs'),
 };
 
 export const usage = {

@@ -77,6 +77,11 @@ class Recorder {
 /** Prints what tests log, and the errors and totals at the end. The recorder has the line for each file. */
 class WithoutFiles extends DefaultReporter {
   printTestModule() {}
+
+  /** A group without chosen files would print all of its files. */
+  onTestRunEnd(modules, errors, reason) {
+    if (modules.length > 0 || errors.length > 0 || !this.ctx.config.passWithNoTests) super.onTestRunEnd(modules, errors, reason);
+  }
 }
 
 /** @param unhandled the first error of the file that nothing caught */
