@@ -8,7 +8,7 @@ import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
 import { freePortBlock } from '../support/ports.js';
 import { isRoot } from '../support/postgres-servers.js';
 import { OPEN_REDIS } from '../support/redis-choices.js';
-import { COMMAND_PACE, type Ended, Workbench } from '../support/reknit-command.js';
+import { COMMAND_PACE, type Ended, isAlive, Workbench } from '../support/reknit-command.js';
 
 const PASSWORD = 'password-of-a-test';
 const PATIENCE = { ...COMMAND_PACE, timeout: 120_000 };
@@ -234,6 +234,38 @@ test('a copied PostgreSQL starts no subscription until its name is declared', as
   fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace('"driver"', `"runJobs": "${name}", "driver"`));
   await must('apply', '-f', file);
   await expect.poll(launchers, PATIENCE).toBe('1');
+});
+
+test('the first process of a copied PostgreSQL cannot run the workers of an unknown library', async () => {
+  const project = await openProject('postgres', 'without a backup');
+  const { port, must } = project;
+  const settings = (): readonly string[] =>
+    ['max_worker_processes', 'shared_preload_libraries'].map((name) => psql(port, `show ${name}`));
+  psql(port, 'alter system set shared_preload_libraries = auto_explain, dblink');
+  await must('restart', 'db');
+  expect(settings()).toEqual(['8', 'auto_explain, dblink']);
+  await must('down');
+
+  project.copy('shop', 'stopped');
+  await project.up('stopped');
+  expect(settings()).toEqual(['0', 'auto_explain, dblink']);
+  await must('down');
+
+  // This leaves the files as a snapshot of a running server has them.
+  await project.up('shop');
+  await must('pause', '--for', '10m');
+  const postmaster = Number.parseInt(psql(port, "select pg_read_file('postmaster.pid')"), 10);
+  process.kill(postmaster, 'SIGQUIT');
+  await expect.poll(() => isAlive(postmaster)).toBe(false);
+  await must('down');
+  project.copy('shop', 'crashed');
+  const started = project.up('crashed');
+  await expect.poll(async () => (await project.command('resume')).code, PATIENCE).toBe(0);
+  await started;
+  expect(settings()).toEqual(['8', 'auto_explain']);
+  await expect.poll(project.status, PATIENCE).toMatch(/does not run the workers of dblink/);
+  await must('restart', 'db');
+  expect(settings()).toEqual(['0', 'auto_explain, dblink']);
 });
 
 test('the only copy of a PostgreSQL keeps its unlogged rows when its data alone are copied', async () => {

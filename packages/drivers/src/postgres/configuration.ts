@@ -12,7 +12,7 @@ import { isOn, readSettings, settingsText, type Values } from './config-file.js'
 import { majorOf } from './data-directory.js';
 import { FIXED, type PostgresSettings, whyRefused } from './fields.js';
 import { writeGenerated } from './generated-file.js';
-import { holdSettings } from './held-jobs.js';
+import { holdSettings, withoutSchedulers } from './held-jobs.js';
 import { type Layout, MB, START_SCRIPT, spaceAt } from './layout.js';
 import { atLeast, floorForStart, isLimit, limitsIn, lowerLimits } from './limits.js';
 import { connectionString, REPLICATION_USER, settingLine, slotOf, type User } from './names.js';
@@ -205,7 +205,8 @@ export function writeStartScript(site: Site, binaries: string): void {
   const pinned = [...new Map([...readSettings(layout, configFile(layout)), ['synchronous_commit', commit]])].filter(
     ([name]) => PINNED.includes(name) || isLimit(name),
   );
-  const options = [...new Map([...holdSettings(site, chosen), ...pinned])].map(([name, value]) => `--${name}=${value}`);
+  const held = [...holdSettings(site, chosen), ...withoutSchedulers(site, chosen, new Map(pinned))];
+  const options = [...new Map([...held, ...pinned])].map(([name, value]) => `--${name}=${value}`);
   const words = [join(binaries, 'postgres'), '-D', layout.data, '-c', `config_file=${configFile(layout)}`, ...options];
   const opening = hasLongSocketPath(layout) ? ` ${OWN_DESCRIPTOR}<${shellWord(layout.own)}` : '';
   layout.write(layout.inOwn(START_SCRIPT), `${HEADER}unset ${UNSET}\nexec ${words.map(shellWord).join(' ')}${opening}\n`);

@@ -33,10 +33,16 @@ export const ENABLED_SUBSCRIPTIONS = 'select subname as name from pg_subscriptio
 
 const nameOfCopy = (data: string): string => readText(join(data, HOLD_FILE)).trim();
 
+const nameFor = (identity: string): string => `copy-${createHash('sha256').update(identity).digest('hex').slice(0, 8)}`;
+
 /** @param identity tells this copy from every other */
 export function holdJobs(layout: Layout, data: string, identity: string): void {
-  layout.write(join(data, HOLD_FILE), `copy-${createHash('sha256').update(identity).digest('hex').slice(0, 8)}\n`);
+  layout.write(join(data, HOLD_FILE), `${nameFor(identity)}\n`);
 }
+
+/** Only backed-up data note their directory, so the one beside them tells of other copies. */
+const isNewCopy = ({ layout, instance }: Site): boolean =>
+  instance.peers.length === 1 && [layout.data, layout.own].some(isCopied);
 
 export const releaseJobs = (layout: Layout, data: string): void => layout.remove(join(data, HOLD_FILE));
 
@@ -47,24 +53,27 @@ export function keepHold(layout: Layout, restored: string): void {
   else layout.write(join(restored, HOLD_FILE), `${name}\n`);
 }
 
-/**
- * It comes before each start. Only backed-up data note their directory, so the one beside them tells of other copies. A copy that is
- * enabled loses its mark, so that `runJobs` can be removed from the declaration afterwards.
- */
-export function settleHold({ layout, instance }: Site): void {
-  if (instance.peers.length === 1 && [layout.data, layout.own].some(isCopied)) holdJobs(layout, layout.data, homeOf(layout.data));
+/** It comes before each start. A copy that is enabled loses its mark, so that `runJobs` can be removed from the declaration afterwards. */
+export function settleHold(site: Site): void {
+  const { layout, instance } = site;
+  if (isNewCopy(site)) holdJobs(layout, layout.data, homeOf(layout.data));
   attempt(() => layout.write(layout.inOwn(HOME_FILE), homeOf(layout.own)));
   if (instance.settings.runJobs === nameOfCopy(layout.data)) releaseJobs(layout, layout.data);
 }
 
-export function areJobsHeld({ layout, instance: { settings } }: Site, data: string = layout.data): boolean {
-  return settings.runJobs === false || !['', settings.runJobs].includes(nameOfCopy(data));
+/** The role of a start is chosen before `settleHold`, and only a start as the primary can do without workers. So a new copy counts already. */
+export function areJobsHeld(site: Site, data: string = site.layout.data): boolean {
+  const { runJobs } = site.instance.settings;
+  const name = data === site.layout.data && isNewCopy(site) ? nameFor(homeOf(data)) : nameOfCopy(data);
+  return runJobs === false || !['', runJobs].includes(name);
 }
+
+const nameOfLibrary = (entry: string): string => basename(entry.trim().replaceAll('"', ''), '.so');
 
 const schedulersIn = (libraries: string): readonly string[] =>
   libraries
     .split(',')
-    .map((each) => basename(each.trim().replaceAll('"', ''), '.so'))
+    .map(nameOfLibrary)
     .filter((name) => name !== '' && !WITHOUT_JOBS.test(name));
 
 /** Returns the settings that override the user's. Parallel queries keep their workers unless a library may schedule jobs. */
@@ -73,6 +82,17 @@ export function holdSettings(site: Site, chosen: Values): Values {
   const schedulers = schedulersIn(chosen.get('shared_preload_libraries') ?? '');
   const ofSchedulers = schedulers.flatMap((name) => ['max_worker_processes', SWITCHES.get(name) ?? []].flat());
   return new Map(['max_logical_replication_workers', ...ofSchedulers].map((name) => [name, '0']));
+}
+
+/**
+ * Data that were copied from a running server must start as a standby, which keeps its workers when it is promoted. So that process
+ * does not load the schedulers that have no switch. @param started the limits of the process
+ */
+export function withoutSchedulers(site: Site, chosen: Values, started: Values): Values {
+  if (site.instance.peers.length > 1 || started.get('max_worker_processes') === '0' || !areJobsHeld(site)) return new Map();
+  const libraries = (chosen.get('shared_preload_libraries') ?? '').split(',');
+  const kept = libraries.filter((each) => schedulersIn(each).every((name) => SWITCHES.has(name)));
+  return new Map(kept.length < libraries.length ? [['shared_preload_libraries', kept.join()]] : []);
 }
 
 interface Jobs {
@@ -95,8 +115,9 @@ export function describeHeld({ instance }: Site, data: string, { subscriptions, 
 export async function checkHeldJobs({ site, server, status, call }: Inspected): Promise<Findings> {
   if (status.isStandby || site.instance.settings.runJobs === false || !areJobsHeld(site)) return {};
   const subscriptions = (await server.query<{ name: string }>(ENABLED_SUBSCRIPTIONS, call)).map(({ name }) => name);
+  // The running process may lack some of these libraries.
   const [row] = await server.query<Pick<Jobs, 'libraries'>>(
-    "select current_setting('shared_preload_libraries') as libraries",
+    "select setting as libraries from pg_file_settings where name = 'shared_preload_libraries' order by seqno desc limit 1",
     call,
   );
   return { problems: describeHeld(site, site.layout.data, { subscriptions, libraries: row?.libraries ?? '' }) };
