@@ -129,5 +129,5 @@ export class DeclaredDatabases {
  */
 function describeMissing(component: string, { name, owner }: DeclaredDatabase, { roles }: Existing): string {
   const role = roles.includes(owner) ? '' : `  reknit exec ${component} createuser --pwprompt ${owner}  and`;
-  return `the declared database ${name} no longer exists: restore it from a dump, or from a side copy of a time before its loss with  reknit restore --component ${component} --to TIME --into DIR , or create an empty one with${role}  reknit exec ${component} createdb --owner ${owner} ${name}`;
+  return `the declared database ${name} no longer exists: restore it from a dump, or from a side copy of a time before its loss with  reknit restore --component ${component} --to TIME --into DIR , or create an empty one with${role}  reknit exec ${component} createdb --owner ${owner} ${name}  and  reknit exec ${component} psql -c 'revoke all on database "${name}" from public'`;
 }
