@@ -63,7 +63,7 @@ export async function resume(target: string | undefined, flags: Flags): Promise<
   const none =
     obstacle === undefined && !isObserving ? `Automatic repairs are on: nothing is paused${here}.` : `Nothing is paused${here}.`;
   // A pause on another host can still hold back the failover of a database.
-  const isOneOfMany = host !== undefined && flags.fleet !== true;
+  const isOneOfMany = host !== undefined && flags.fleet !== true && acceptLoss !== true;
   const others = isOneOfMany ? ` Other hosts keep their pauses; to end those, ${howToReachOthers(flags)}.` : '';
   return show({ pauses }, `${none}${others}`, flags, obstacle ?? shortfall);
 }
