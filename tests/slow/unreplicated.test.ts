@@ -9,6 +9,7 @@ import { startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { describe, expect, test } from 'vitest';
 import { inFleet, type VirtualFleet } from '../support/virtual-fleet.js';
 import { OPERATOR } from '../truth/virtual/commands.js';
+import type { Host } from '../truth/world.js';
 
 const ONE_HOST = { hosts: ['a'], store: 'members' } as const;
 const POSTGRES = { workload: 'postgres' } as const;
@@ -167,3 +168,42 @@ test('a change of hosts names an undeployed edit of such a primary, and asks for
     },
     POSTGRES,
   ));
+
+describe.each([
+  ['unlogged rows', useUnloggedTable],
+  ['a slot', useSlot],
+])('after a stop of the whole fleet, a late primary with %s', (_, use) => {
+  const withoutPrimary = (scenario: (fleet: VirtualFleet, primary: ReturnType<typeof use>) => Promise<void>) =>
+    inFleet(
+      undefined,
+      async (fleet) => {
+        const { world } = fleet;
+        const primary = use(fleet);
+        const others = fleet.hosts.filter((each) => each !== primary.name);
+        await world.wait(INSPECTED_MS);
+        await world.apply({ kind: 'stop-fleet', host: 'a' });
+        await world.apply({ kind: 'start-hosts', hosts: others });
+        await world.wait(120_000);
+        expect(primaryOf(fleet)?.name).toBeUndefined();
+        expect(JSON.stringify(world.pages())).toContain('only its return keeps');
+        await scenario(fleet, primary);
+      },
+      { ...POSTGRES, store: 'members' },
+    );
+
+  test('is paged and awaited, and returns with all that it had', () =>
+    withoutPrimary(async (fleet, primary) => {
+      const { hasUnloggedRows } = primary;
+      await fleet.world.apply({ kind: 'start-hosts', hosts: [primary.name as Host] });
+      await fleet.settled();
+      expect([primaryOf(fleet).name, primary.hasUnloggedRows]).toEqual([primary.name, hasUnloggedRows]);
+    }));
+
+  test('is replaced once that is approved', () =>
+    withoutPrimary(async (fleet) => {
+      const { incident, host, text } = fleet.world.pages().find(({ code }) => code === 'page.failover-approval')!;
+      expect(text).toMatch(/may be lost: (its unlogged rows|a slot)/);
+      expect(await fleet.world.command(host as Host, { name: 'approve', incident: incident! })).toBe(true);
+      expect(primaryOf(fleet).name).toBe(host);
+    }));
+});

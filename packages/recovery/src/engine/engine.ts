@@ -356,6 +356,11 @@ export class Engine {
     return backup;
   }
 
+  /** Resolves once the store knows how a stopped primary of this host has ended, or after some seconds. */
+  async whenResigned(component: string): Promise<void> {
+    await this.#replication?.whenResigned(component);
+  }
+
   /** Afterwards `status` says what a change of this host's primaries would lose now. Never rejects. */
   async inspectPrimaries(): Promise<void> {
     await this.#replication?.inspectPrimaries();

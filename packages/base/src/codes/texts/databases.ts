@@ -48,6 +48,7 @@ export const DATABASES = {
   'promotion.blocked': '{reason}',
   'promotion.foreign-data': 'it has the data of another database, and no instance runs on those that Reknit remembers; {reason}',
   'promotion.needs-approval': 'its promotion needs an approval, because {reason}',
+  'promotion.primary-is-late': '{name} was stopped in order, and only its return keeps {lost}',
   'promotion.rejected': 'a plan for this failover was rejected',
   'promotion.restarted': 'it has restarted, and a running replica has as much',
 } as const;

@@ -48,6 +48,7 @@ export const DATABASES = {
   'promotion.blocked': '{reason}',
   'promotion.foreign-data': '它持有另一个数据库的数据，且没有实例运行在 Reknit 记得的数据上；{reason}',
   'promotion.needs-approval': '提升需要批准，原因：{reason}',
+  'promotion.primary-is-late': '{name} 是正常停止的，只有它返回才能保留 {lost}',
   'promotion.rejected': '此次故障切换的计划已被驳回',
   'promotion.restarted': '它重启过，而运行中的副本数据同样完整',
 } as const;

@@ -66,6 +66,7 @@ export const MOVE_COMMANDS = {
         each.component === component ? each.subject : [],
       );
       const outcomes = await engine.remove(subjects, by);
+      await engine.whenResigned(component);
       return { remaining: subjects.filter((subject) => outcomes.get(subject) === 'still-there') };
     },
   }),

@@ -173,7 +173,9 @@ export function elect(step: Step, record: RoleRecord, current: Observation): Wor
   if (own.fitness === 'unfit') return `it ${own.why}`;
   const isInPlace = own.name === record.primary && own.fitness !== 'risky';
   if (isInPlace && leavesToRunningCopy(own, ranking)) return say('promotion.restarted');
-  const restraint = isInPlace ? undefined : (restraintOn(step, record, election) ?? rejectionOf(step, record));
+  const restraint = isInPlace
+    ? undefined
+    : (restraintOn(step, record, election) ?? rejectionOf(step, record) ?? lossToLatePrimary(step, record, election));
   if (restraint !== undefined && restraint.kind !== 'passive') return said(restraint);
   const objection = own.fitness === 'risky' ? `it ${own.why}` : restraint && said(restraint);
   const failover = planOf(step, { epoch: record.epoch + 1, election, isInPlace, onset: since - election.afterMs }, own, ranking);
@@ -253,16 +255,34 @@ function delayOf(step: Step, record: RoleRecord, ranking: readonly Verdict[], ow
   const yieldMs = timeOfSuccessor(step, election, ranking);
   const hasNoEqual = ranking[0] === own && ranking.every((other) => other === own || isAhead(own.extent, other.extent));
   if (own.name === primary) return Math.max(pauseMs, turnMs, yieldMs, isHandingOver && !hasNoEqual ? TURN_MS : 0);
-  const last = step.freshObservation(primary);
-  const hasNoticed = step.freshReport(primary)?.revision === known?.revision;
-  const isJudged = last?.role === 'replica' || last?.isDamaged === true || last?.fault !== undefined;
-  const mayReturn = election.awaitsPrimary === true && !(hasNoticed && isJudged);
-  const returnMs = mayReturn ? Math.max(step.view.settings.restartForMs, election.cause === 'restart' ? RETURN_MS : 0) : 0;
+  const returnMs = mayReturn(step, primary, election)
+    ? Math.max(step.view.settings.restartForMs, election.cause === 'restart' ? RETURN_MS : 0)
+    : 0;
   const isKnown = ({ name }: { readonly name: string }): boolean =>
     name === primary ||
     (step.freshReport(name)?.revision === known?.revision && step.freshObservation(name)?.upstream === undefined);
   const gatherMs = own.fitness === 'lossless' || step.others.every(isKnown) ? 0 : GATHER_MS;
   return Math.max(pauseMs, returnMs + turnMs, gatherMs, yieldMs);
+}
+
+function mayReturn(step: Step, primary: string, { awaitsPrimary }: Election): boolean {
+  const last = step.freshObservation(primary);
+  const hasNoticed = step.freshReport(primary)?.revision === step.self.known?.revision;
+  const isJudged = last?.role === 'replica' || last?.isDamaged === true || last?.fault !== undefined;
+  return awaitsPrimary === true && !(hasNoticed && isJudged);
+}
+
+/**
+ * After a stop of all instances, a primary that is late has not failed, and no time limit proves that it has. A replica that has run
+ * all the time replaces it as usual.
+ */
+function lossToLatePrimary(step: Step, { primary }: RoleRecord, election: Election): RoleRestraint | undefined {
+  const { unreplicated } = election;
+  if (unreplicated === undefined || step.self.hasJoined || !mayReturn(step, primary, election)) return undefined;
+  return {
+    kind: 'passive',
+    ...say('promotion.primary-is-late', { name: step.label(primary), lost: unreplicated.join(', and ') }),
+  };
 }
 
 function timeOfBetterCopies(step: Step, ranking: readonly Verdict[], own: Verdict): Millis {
@@ -320,7 +340,10 @@ export function planOf(
       `${step.label(name)} ${why}${own.fitness === 'risky' && extent ? ` (at ${describeExtent(extent)})` : ''}`,
   );
   const grounds = [opening.epoch, step.name, step.current?.incarnation, own.offset, own.loss].join('/');
-  return { ...opening, stage: 'promoting', evidence, loss: own.loss, grounds, detail: `it ${own.why}` };
+  const { unreplicated = [] } = opening.isInPlace ? {} : opening.election;
+  const loss =
+    unreplicated.length === 0 ? own.loss : [...(own.fitness === 'lossless' ? [] : [own.loss]), ...unreplicated].join(', and ');
+  return { ...opening, stage: 'promoting', evidence, loss, grounds, detail: `it ${own.why}` };
 }
 
 export function takeIfApproved(step: Step, own: Verdict, current: Observation, failover: Failover): Message | undefined {

@@ -49,6 +49,8 @@ export interface Election {
   readonly isFinal?: boolean | undefined;
   /** The others give the last primary time to return. */
   readonly awaitsPrimary?: boolean | undefined;
+  /** What the primary had when it stopped in order, and keeps only if it returns. */
+  readonly unreplicated?: readonly string[] | undefined;
   /** `to` has a kept copy, and an operator has given up what that lacks. */
   readonly isChosen?: boolean | undefined;
   /** The primary had not failed: it was stopped or replaced on request. */

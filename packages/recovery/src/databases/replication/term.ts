@@ -13,7 +13,7 @@ import { positionAgeMsMax } from './lease.js';
 import type { RoleRecord } from './record.js';
 import { NEVER, type Resignation, type Term } from './state.js';
 import type { Step } from './step.js';
-import { isKeptInPlace } from './unreplicated.js';
+import { isKeptInPlace, lostByChange } from './unreplicated.js';
 
 const RENEW_EVERY = 0.1;
 const RENEWAL_TIMEOUT = 0.15;
@@ -176,17 +176,24 @@ function dropStoppedTerm(step: Step, term: Term, { resignation, since }: NonNull
   // An operator who stops only the primary wants a replica to take over.
   const isReplaced = step.view.isParked && step.promotable.some(({ name }) => step.freshObservation(name)?.role === 'replica');
   const returns = !isReplaced && mustStayPrimary(step, term, resignation);
-  const awaited = returns && ({ cause: 'restart', awaitsPrimary: true, to: undefined } as const);
+  const awaited = returns && ({ cause: 'restart', awaitsPrimary: true, to: undefined, ...keptByReturn(step, term) } as const);
   dropTerm(step, term, position === undefined ? resignation : { ...resignation, ...awaited, last: { position }, isFinal: true });
 }
 
 /** Whether a primary that has stopped in order has something that only its own return keeps or brings about. */
-function mustStayPrimary({ self: { inspected }, current }: Step, term: Term, { cause }: Resignation): boolean {
-  const { canResume = false, restartsInPlace = false } = current ?? {};
+function mustStayPrimary(step: Step, term: Term, { cause }: Resignation): boolean {
+  const { canResume = false, restartsInPlace = false } = step.current ?? {};
   // Clients could create such data until the stop, after the inspection that allowed the switchover.
   if (cause === 'switchover') return term.handOver?.acceptsLoss === false && canResume && !restartsInPlace;
+  return cause === 'stop' && (canResume || restartsInPlace || keptByReturn(step, term).unreplicated !== undefined);
+}
+
+/** The stopped files may show what was created after the last inspection. */
+function keptByReturn({ self: { inspected }, current }: Step, term: Term): Pick<Resignation, 'unreplicated'> {
   const last = inspected?.target === `${term.process} primary` ? inspected.inspection : undefined;
-  return cause === 'stop' && (canResume || restartsInPlace || isKeptInPlace(last, [...term.inspections.values()]));
+  const successors = [...term.inspections.values()];
+  if (isKeptInPlace(last, successors)) return { unreplicated: lostByChange(last, successors) };
+  return current?.canResume === true && current.restartsInPlace !== true ? { unreplicated: ['what does not replicate'] } : {};
 }
 
 function noteCrash(step: Step, term: Term): void {

@@ -107,10 +107,20 @@ export class Replication implements RoleControl {
   }
 
   /** Resolves once each driver has seen the files as its server left them. Only then can it tell later writes from that server's. */
-  async whenExitsObserved(): Promise<void> {
+  whenExitsObserved(): Promise<void> {
+    return this.#afterExits(() => [...this.#instances.values()].every(({ role }) => role.report().observation !== undefined));
+  }
+
+  /** Without this record, the replicas would take a primary that starts late for one that has failed. */
+  whenResigned(component: string): Promise<void> {
+    const hasResigned = ({ role: { record }, self }: RoleInstance): boolean =>
+      record?.primary !== self.name || record.phase === 'electing';
+    return this.#afterExits(() => this.#of(component).every(hasResigned));
+  }
+
+  async #afterExits(isDone: () => boolean): Promise<void> {
     const { clock } = this.#context.host.runtime;
-    const isObserved = (): boolean => [...this.#instances.values()].every(({ role }) => role.report().observation !== undefined);
-    await pollFor(isObserved, {
+    await pollFor(isDone, {
       pause: () => sleep(clock, LOOK_EVERY_MS),
       isOver: (looks) => looks * LOOK_EVERY_MS >= EXITS_WITHIN_MS,
     });
