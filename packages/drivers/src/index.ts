@@ -66,7 +66,7 @@ export { type Inherit, inheritingFrom, programDigestOf } from './process/inherit
 export { instantiate, type ProcessInstance } from './process/instantiate.js';
 export { keptSecretsIn } from './process/kept-secrets.js';
 export { envFileEntries, type Launch, launchObstacle, limitWarnings } from './process/launch.js';
-export { type CommandBeside, launchBeside, logInBeside } from './process/launch-beside.js';
+export { type CommandBeside, launchBeside, logInBeside, unreplicatedInFiles } from './process/launch-beside.js';
 export { describeTakenPort, holderOf, listenersOn } from './process/listeners.js';
 export { LogRotator } from './process/log-rotator.js';
 export { ownerMark } from './process/owner-variables.js';

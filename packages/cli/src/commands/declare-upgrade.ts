@@ -12,8 +12,9 @@ the members in turn. Programs keep running.
 
 In a fleet (use the reknit command of the newer version):
   1. reknit upgrade   saves a snapshot and names the first host.
-  2. Install the new version on one host after the other, and start its agent and its members again. Both versions work side by side.
-     After each host,  reknit upgrade  verifies the cluster and names the next. With --run it does all of this by itself.
+  2. Install the new version on one host after the other, run its  reknit upgrade --check , and start the agent and the members again.
+     Both versions work side by side. After each host,  reknit upgrade  verifies the cluster and names the next.
+     With --run it does all of this by itself.
   3. Until the upgrade is finished,  reknit upgrade --back  returns to the older version in the same way, with all data.
   4. reknit upgrade finish   enables the new formats. From then on older versions are refused.
 
@@ -38,7 +39,7 @@ export function addUpgrade(program: ReknitCommand): void {
     .option('--run <command>', 'a shell command that restarts one host with the other version; it gets $HOST and $ADDRESS')
     .option('-y, --yes', 'with --run, do not ask before a restart that interrupts the store')
     .confirmsLoss()
-    .option('--check', 'only test whether the fencing watchdog of this version works on this machine')
+    .option('--check', 'only test whether this version can fence a database here, and whether a restart of this host loses data')
     .option('--back', 'return to the older version')
     .option('--snapshot <file>', 'where to save the snapshot (default: ./before-upgrade-TIME.db)')
     .option(
@@ -52,8 +53,11 @@ export function addUpgrade(program: ReknitCommand): void {
     .runs(async (word: string | undefined, options) => {
       if (word !== undefined) return upgrade.error(`there is no "reknit upgrade ${word}"; there is  reknit upgrade finish`);
       const commands = await import('./upgrade.js');
-      if (options.check === true)
-        return Object.keys(options).length === 1 ? commands.check() : upgrade.error('--check takes no other flag');
+      const { check, confirm, data: _, ...others } = options;
+      if (check === true)
+        return Object.keys(others).length === 0
+          ? commands.check({ confirm })
+          : upgrade.error('--check takes no other flag but --confirm and --data');
       if (Object.keys(options).length === 0 && !(await commands.isAnythingToUpgrade())) return upgrade.help();
       return commands.upgrade(options);
     });

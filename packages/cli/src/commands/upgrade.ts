@@ -2,7 +2,8 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { clusterIn, findCluster, readStatus, unsafeSettingsIn, whyAgentStopLoses } from '@reknit/operations/cluster';
+import { attempt } from '@reknit/base';
+import { findCluster, inspectAgentStop, isAgentRunning, readAgentConfig, unsafeSettingsIn } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import {
   checkMachine,
@@ -33,8 +34,7 @@ export async function upgrade({ run, yes, confirm, ...flags }: UpgradeFlags): Pr
   const changeHost = run === undefined ? undefined : (host: Host) => runFor(host, run);
   const beforeHost = async (dataDir: string, { name }: Host): Promise<void> => {
     terminal.endProgress();
-    const loss = whyAgentStopLoses(name, (await readStatus(clusterIn(dataDir), 'fleet')).conditions, confirm);
-    if (loss !== undefined) throw new OperationError(`do not restart host ${name} yet`, loss);
+    await requireLosslessRestart(dataDir, name, confirm);
     const outages = await warnOfOutages(dataDir, { host: name, handsOver: false, keepsPrograms: true });
     if (outages.length > 0 && run !== undefined && !(yes || flags.json))
       await confirmStop(`${name} was not restarted`, 'restart it anyway, add  --yes');
@@ -59,10 +59,20 @@ export async function upgrade({ run, yes, confirm, ...flags }: UpgradeFlags): Pr
   return EXIT.ok;
 }
 
-export async function check(): Promise<number> {
+async function requireLosslessRestart(dataDir: string, host: string, confirm: ConfirmFlag['confirm']): Promise<void> {
+  const loss = await inspectAgentStop(dataDir, host, confirm);
+  if (loss !== undefined) throw new OperationError(`do not restart host ${host} yet`, loss);
+}
+
+export async function check({ confirm }: ConfirmFlag): Promise<number> {
   const failure = await checkMachine();
   if (failure !== undefined) throw new OperationError(failure, 'correct that before you upgrade a host with such a database');
   succeed(terminalFor({}), 'nothing on this machine keeps the new version from fencing a database');
+  const dataDir = attempt(() => findCluster(undefined))?.dataDir;
+  const host = dataDir === undefined ? undefined : readAgentConfig(dataDir)?.gossip?.host;
+  if (dataDir === undefined || host === undefined || !(await isAgentRunning(dataDir))) return EXIT.ok;
+  await requireLosslessRestart(dataDir, host, confirm);
+  succeed(terminalFor({}), `the agent of host ${host} can be restarted now`);
   return EXIT.ok;
 }
 

@@ -86,6 +86,8 @@ export interface ReplicatedKind<Settings> extends ComponentKind<Settings> {
     connect?(command: ClientCommand, to: ClientTarget<Settings>): ClientCommand;
     /** Looks at the server, which may not have the declared password. Its variables override those of `connect`. */
     findLogin?(to: ClientTarget<Settings>): Promise<NodeJS.ProcessEnv>;
+    /** Returns what a change of primary would lose, as far as the files of any instance show that. It needs no server. */
+    unreplicatedInFiles?(of: ClientTarget<Settings>): readonly string[];
     /** It does no I/O. A new driver is opened whenever the declaration changes, except by a reload. */
     open(instance: ReplicatedInstance<Settings>): DatabaseDriver<Settings>;
   };

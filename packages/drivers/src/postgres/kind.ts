@@ -16,6 +16,7 @@ import { accountsOf } from './passwords.js';
 import { PostgresDriver } from './postgres-driver.js';
 import { costOf } from './reload.js';
 import { requireRunnable } from './site.js';
+import { hasUnloggedRelations } from './unlogged.js';
 
 export const postgresKind: ReplicatedKind<PostgresSettings> = {
   fields: FIELDS,
@@ -54,6 +55,8 @@ export const postgresKind: ReplicatedKind<PostgresSettings> = {
     costOf,
     connect: connectClient,
     findLogin,
+    unreplicatedInFiles: ({ settings, launch }) =>
+      hasUnloggedRelations(new Layout(settings.data, launch())) ? ['the rows of its unlogged tables'] : [],
     open: (instance) => new PostgresDriver(instance),
   },
 };

@@ -17,25 +17,39 @@ export interface CommandBeside extends Omit<Launch['options'], 'env'> {
   readonly env: NodeJS.ProcessEnv;
 }
 
-interface Surroundings {
+interface Place {
   readonly disk: Disk;
+  /** The agent's directory for its components. */
   readonly directory: string;
+}
+
+interface Surroundings extends Place {
   readonly command: ClientCommand;
   /** Returns the agent's variables, to which those of the command are added. */
   readonly inherit?: Inherit;
 }
 
-function prepare(declared: ProcessComponent, name: string, { disk, directory, command: given, inherit }: Surroundings) {
+function instanceOf(declared: ProcessComponent, name: string, { disk, directory }: Place) {
   const component = { ...declared, instances: Math.max(1, declared.instances) };
   const subjects = subjectsOf(component);
   const ports = new PortAssignments(component, disk, join(directory, `${component.name}.places.json`));
   const instance = instantiate(component, ports.of(subjects.includes(name) ? name : subjects[0]!));
   const { options } = prepareLaunch(instance);
-  const command = { ...given, inherited: { ...inherit?.({ ...instance, ids: options.ids }), ...given.inherited } };
   const kind = ownValue(KINDS, component.driver);
   const database = isReplicatedKind(kind) ? kind.replication : undefined;
   const self = component.replication?.peers.find(({ subject }) => subject === instance.subject);
-  const to = self && { self, settings: instance.target?.settings, launch: () => options };
+  return { instance, options, database, to: self && { self, settings: instance.target?.settings, launch: () => options } };
+}
+
+/** Reads the files of the first instance on this host. @throws like `launchBeside` */
+export function unreplicatedInFiles(declared: ProcessComponent, place: Place): readonly string[] {
+  const { database, to } = instanceOf(declared, declared.name, place);
+  return (to && database?.unreplicatedInFiles?.(to)) ?? [];
+}
+
+function prepare(declared: ProcessComponent, name: string, { command: given, inherit, ...place }: Surroundings) {
+  const { instance, options, database, to } = instanceOf(declared, name, place);
+  const command = { ...given, inherited: { ...inherit?.({ ...instance, ids: options.ids }), ...given.inherited } };
   const { words, inherited } = (to && database?.connect?.(command, to)) || command;
   return {
     findLogin: async () => to && (await database?.findLogin?.(to)),

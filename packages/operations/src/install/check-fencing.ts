@@ -2,13 +2,14 @@
 import { parseReknitFile } from '@reknit/host/components';
 import type { PlannedHost } from './check-network.js';
 import { HostError } from './host-error.js';
+import { confirmFlag } from './remote-host.js';
 import { failureOf } from './ssh.js';
 
 /** Needs the uploaded program on the hosts. @throws OperationError */
-export async function checkFencing(hosts: readonly PlannedHost[], configDir: string): Promise<void> {
+export async function checkFencing(hosts: readonly PlannedHost[], configDir: string, confirm?: readonly string[]): Promise<void> {
   for (const { host, plan } of hosts) {
     if (plan.program !== 'upgrade' || !mayHaveToFence(host.name, host.machine.facts.yaml ?? '', configDir)) continue;
-    const ended = await host.reknit(['upgrade', '--check'], { home: 'next' });
+    const ended = await host.reknit(['upgrade', '--check', ...confirmFlag(confirm)], { home: 'next' });
     if (ended.code === 1) throw new HostError(host.name, failureOf(ended), 'nothing was changed');
   }
 }

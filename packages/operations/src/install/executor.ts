@@ -14,7 +14,7 @@ import type { PlannedHost } from './check-network.js';
 import { type FleetFolder, YAML } from './fleet-folder.js';
 import { HostError } from './host-error.js';
 import { peerUrlOf } from './plan.js';
-import type { RemoteHost, Swap } from './remote-host.js';
+import { confirmFlag, type RemoteHost, type Swap } from './remote-host.js';
 import { type Ended, failureOf } from './ssh.js';
 
 export interface ExecuteOptions {
@@ -131,8 +131,7 @@ export class Executor {
     const awaitsSwap = this.#outdated.has(first) && first.plan.program !== undefined;
     const snapshot = `${this.#folder.data}/before-upgrade-${new Date().toISOString().replace(/[-:.]/g, '')}.db`;
     const words = ['upgrade', '--json', `--timeout=${this.#timeoutMs}ms`, isBack ? '--back' : `--snapshot=${snapshot}`];
-    const { confirm = [] } = this.#options;
-    if (confirm.length > 0) words.push(`--confirm=${confirm.join(',')}`);
+    words.push(...confirmFlag(this.#options.confirm));
     const ended = await first.host.reknit(words, { home: awaitsSwap === isBack ? 'current' : 'next' });
     if (ended.code === 0) return JSON.parse(ended.output);
     throw new OperationError(`reknit upgrade  has stopped on ${first.host.name}`, failureOf(ended));
@@ -140,7 +139,8 @@ export class Executor {
 
   async #restart(each: PlannedHost, swap: Swap | undefined = swapOf(each)): Promise<void> {
     const { host, plan } = each;
-    const loss = plan.isRunning ? await host.whyRestartLoses(this.#options.confirm) : undefined;
+    const newer = swap === 'upgrade' || swap === 'replace' ? 'next' : 'current';
+    const loss = plan.isRunning ? await host.whyRestartLoses(this.#options.confirm, newer) : undefined;
     if (loss !== undefined) throw new OperationError(`host ${host.name} was not restarted`, loss);
     this.#healthy.clear();
     this.#onStep('begun', `${host.name}: replacing the agent; its programs keep running`);

@@ -157,7 +157,7 @@ async function carryOut(
     for (const { host } of hosts) locks.push(await host.lock());
     const problems = release === undefined ? [] : await uploadAndTry(folder, hosts, release, options.onStep);
     if (problems.length > 0) return { outcome, problems, next: [] };
-    await checkFencing(hosts, folder.configDir);
+    await checkFencing(hosts, folder.configDir, options.confirm);
     outcome = 'stopped';
     const advice = await new Executor(folder, hosts, options).run();
     const unsafe = options.start === false ? [] : await deployedUnsafe(hosts.map(({ host }) => host));

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { attempt, shellWord, utf8Encode } from '@reknit/base';
 import type { HealthCondition } from '@reknit/recovery';
-import { whyAgentStopLoses } from '../cluster/databases/database-warnings.js';
+import { primariesOn, whyAgentStopLoses } from '../cluster/databases/agent-stop-loss.js';
 import { warnings } from '../common/progress.js';
 import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';
 import { type FleetFolder, type FleetMachine, type MachineFile, UNIT, withMountsOf, YAML } from './fleet-folder.js';
@@ -103,10 +103,18 @@ export class RemoteHost {
     return bad.join('; ') || failureOf({ ...ended, output: 'its agent does not answer' });
   }
 
-  /** @param confirm the databases that may give up what does not replicate */
-  async whyRestartLoses(confirm: readonly string[] | undefined): Promise<string | undefined> {
+  /**
+   * @param confirm the databases that may give up what does not replicate
+   * @param inspector the program that looks anew; without one, the last reports of the agents count
+   */
+  async whyRestartLoses(confirm: readonly string[] = [], inspector?: Home): Promise<string | undefined> {
     const { output } = await this.reknit(['status', '--json']);
-    return whyAgentStopLoses(this.name, attempt(() => JSON.parse(output).conditions) ?? [], confirm);
+    const conditions: readonly HealthCondition[] = attempt(() => JSON.parse(output).conditions) ?? [];
+    const reported = whyAgentStopLoses(this.name, conditions, confirm);
+    const hasUnconfirmed = primariesOn(this.name, conditions).some(({ name }) => !confirm.includes(name));
+    if (reported !== undefined || inspector === undefined || !hasUnconfirmed) return reported;
+    const ended = await this.reknit(['upgrade', '--check', ...confirmFlag(confirm)], { home: inspector });
+    return ended.code === 0 ? undefined : failureOf(ended);
   }
 
   /** Returns undefined if the host runs what this file of its configuration directory declares. */
@@ -243,6 +251,9 @@ sync -f $scratch; mv $scratch/reknit ${next}`;
     return this.shell.run(purpose, `${variablesOf(this.#folder)}\n${script}`, { input });
   }
 }
+
+export const confirmFlag = (names: readonly string[] = []): readonly string[] =>
+  names.length === 0 ? [] : [`--confirm=${names.join(',')}`];
 
 export const stagedName = (): string => `.staged-${randomBytes(4).toString('hex')}.yaml`;
 

@@ -2,7 +2,7 @@
 
 import type { ProcessComponent } from '@reknit/drivers';
 import type { AgentConnection } from '@reknit/host/agent';
-import { addConfirm, describeLoss, type HealthCondition, type HealthEvidence, type SubjectStatus } from '@reknit/recovery';
+import { addConfirm, describeLoss, type HealthEvidence, type SubjectStatus } from '@reknit/recovery';
 import { OperationError } from '../../common/operation-error.js';
 import { askAgent } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
@@ -106,24 +106,4 @@ export function warningsOfRollout(
       ? [describeInPlace(subject, own.unreplicated)]
       : own.unreplicated.map((text) => describeUnreplicated(component, text));
   });
-}
-
-/**
- * The agent of a fleet hands its primaries over when it is stopped, and a signal is never refused. So whoever is about to send one asks
- * here first. Returns the cause and the cure.
- */
-export function whyAgentStopLoses(
-  host: string,
-  conditions: readonly HealthCondition[],
-  confirm: readonly string[] = [],
-): string | undefined {
-  const losing = conditions.filter(
-    ({ name, roles = [], unreplicated }) =>
-      unreplicated !== undefined &&
-      !confirm.includes(name) &&
-      roles.some((each) => each.role === 'primary' && each.host === host),
-  );
-  if (losing.length === 0) return undefined;
-  const losses = losing.map(({ name, unreplicated = [] }) => describeLoss(name, unreplicated));
-  return `its restart causes a switchover, and ${losses.join(', and ')}; ${addConfirm([...confirm, ...losing.map(({ name }) => name)])}`;
 }
