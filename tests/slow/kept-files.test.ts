@@ -1,4 +1,5 @@
 // Planned changes leave an instance with its files, with the production agents in virtual time. `web-1` and `web-2` begin on a and b.
+import { applyFile } from '@reknit/operations/apply';
 import { drainHost, outlookOfStop, rebalance } from '@reknit/operations/moves';
 import { expect, test } from 'vitest';
 import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
@@ -45,6 +46,18 @@ test('more hosts and a rebalance move no instance, and its host cannot be taken 
     await expect(fleet.apply(web('1', { files: 'local', hosts: ['a', 'c'] }))).rejects.toThrow(REASON);
     expect(fleet.world.machineOn('b').serving).toHaveLength(2);
   }));
+
+test('a singleton without files stays where it runs when it gets more hosts, although the others learn of that first', () => {
+  const singleton = { instances: 1, whenCutOff: 'stop', files: 'disposable' };
+  return inFleet(web('1', { ...singleton, hosts: ['b'] }), async (fleet) => {
+    await fleet.world.runOn('a', () => applyFile(fleet.write('next.yaml', web('1', singleton)), BY));
+    await fleet.world.wait(20_000);
+    expect(hostsOf(fleet)).toEqual(['b']);
+    await fleet.apply(web('1', singleton));
+    await fleet.settled();
+    expect(hostsOf(fleet)).toEqual(['b']);
+  });
+});
 
 test('a drain moves an instance with data in its memory only after an operator has stopped it', () =>
   inFleet(web('1', { instances: 1, state: 'volatile' }), async (fleet) => {

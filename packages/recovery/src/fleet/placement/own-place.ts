@@ -1,6 +1,6 @@
 // Makes the records with which a host places a new instance, and states its own declaration of one. It does no I/O.
 import { keepsHost, UNKNOWN_FILES } from '../../model/kept-files.js';
-import type { HostEvidence } from '../../report/health/evidence.js';
+import { type HostEvidence, isReporting, type SubjectReport } from '../../report/health/evidence.js';
 import { recall } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
 import { withDigest } from './declarations.js';
@@ -16,7 +16,7 @@ interface OwnHost {
 }
 
 /**
- * An instance that runs here already, because it was not movable before, stays. So does one that has files on any host.
+ * An instance that runs on a host already, because it was not movable before, stays. So does one that has files on any host.
  * @param emptiest the host that the spread of its component calls for
  */
 export function firstPlaceOf(
@@ -32,10 +32,19 @@ export function firstPlaceOf(
     ...keepersOf(subject, fleet?.hosts() ?? []),
     ...(hosts.includes(filesOn) ? [{ host: filesOn, files: UNKNOWN_FILES }] : []),
   ];
-  const keeper = process !== undefined || needsNoFiles ? undefined : (keepers.find(({ isCurrent }) => isCurrent) ?? keepers[0]);
-  const home = process === undefined ? (keeper?.host ?? emptiest ?? host) : host;
+  const runner = process === undefined ? runnerOf(movable, fleet?.hosts() ?? []) : host;
+  const fitting = keepers.filter((each) => each.host === (runner ?? each.host));
+  const keeper = process !== undefined || needsNoFiles ? undefined : (fitting.find(({ isCurrent }) => isCurrent) ?? fitting[0]);
+  const home = runner ?? keeper?.host ?? emptiest ?? host;
   const where: Whereabouts = { kind: 'at', host: home, since: stamp(), ...(home === host ? {} : { expected: true }) };
   return withFiles({ format: PLACE_FORMAT, subject, hosts, moves, where }, keeper?.files, movable);
+}
+
+/** Its host may get the declaration later than this one, and holds no lease for it until then. */
+function runnerOf({ subject, hosts }: Movable, known: readonly HostEvidence[]): string | undefined {
+  const serves = ({ subject: name, activity }: SubjectReport): boolean =>
+    name === subject && (activity === 'serving' || activity === 'impaired');
+  return known.filter(isReporting).find(({ name, report }) => hosts.includes(name) && report.subjects.some(serves))?.name;
 }
 
 /** Adds a host's declaration to the record. Only the host that runs the instance sets its endpoint, digest and files. */
