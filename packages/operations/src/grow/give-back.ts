@@ -36,11 +36,13 @@ export async function giveBack(fleet: Fleet): Promise<Fleet> {
     requireSameComponents(growth);
     requireSameReleases(growth, fleet.record);
   }
-  if (!isAlone) {
-    const copies = await findCopies(growth);
-    if (copies.length > 0) await removeReplicas(growth, copies);
-    await requireNoReplica(growth);
+  // An `apply` while the machine was off has not seen its record, so there may be replicas all the same.
+  const copies = await findCopies(growth);
+  if (copies.length > 0) {
+    requireAllHosts(fleet);
+    await removeReplicas(growth, copies);
   }
+  await requireNoReplica(growth);
   return await orderMachine(fleet, { ...newRecord(fleet, 'going-back', growth.folder.text), isAlone });
 }
 
