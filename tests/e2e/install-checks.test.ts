@@ -48,6 +48,20 @@ describe.skipIf(!canHaveMachines())('reknit install', () => {
     expectUntouched();
   });
 
+  test('refuses the unsafe settings of a new fleet', async () => {
+    const unsafe =
+      'components:\n  cache: { driver: redis, data: /srv/cache, ports: 6400 }\n  web:\n    command: sleep 1d\n    env:\n      KEY: !k7Qw2\n';
+    const plain = readFileSync(site.atDesk('fleet/reknit.yaml'), 'utf8');
+    writeFileSync(site.atDesk('fleet/reknit.yaml'), plain + unsafe);
+    const problems = [/web\.env\.KEY/, /REDIS_PASSWORD/, /cache\.user/].map((text) => ({
+      host: null,
+      text: expect.stringMatching(text),
+    }));
+    expect(await install('--force')).toMatchObject({ code: 1, outcome: 'refused', problems: expect.arrayContaining(problems) });
+    writeFileSync(site.atDesk('fleet/reknit.yaml'), plain);
+    expectUntouched();
+  });
+
   test('finds a closed firewall, and takes its uploads back', async () => {
     await site.type('ssh b ip rule add to 10.0.0.1 dport 7400 prohibit');
     await expectRefusal('', { b: /cannot reach a at 10.0.0.1:7400 \(\w+\);/ });
