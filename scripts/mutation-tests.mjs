@@ -18,7 +18,7 @@ const USAGE = `npm run test:mutation -- [--quick | --sample | --rest | --list] [
   --rest         do what --quick does and --sample leaves out
   --list         print the mutants with their description and source, and run nothing
   --only A,B     use only these mutants
-  --repeats N    search for each mutant N times, and print the median (also accepted as --hunts)
+  --repeats N    search for each mutant N times, and print the median
   --workers N    number of processes (default: one per core)
   --json FILE    write the findings as JSON
 
@@ -188,7 +188,6 @@ async function main() {
     rest: { type: 'boolean', default: false },
     only: { type: 'string' },
     repeats: { type: 'string' },
-    hunts: { type: 'string' },
     workers: { type: 'string', default: String(availableParallelism()) },
     list: { type: 'boolean', default: false },
     json: { type: 'string' },
@@ -213,7 +212,7 @@ async function main() {
     console.log(mutants.map(listEntry).join('\n\n'));
     return 0;
   }
-  const repeats = Number(values.repeats ?? values.hunts ?? (values.quick || values.sample || values.rest ? 1 : 5));
+  const repeats = Number(values.repeats ?? (values.quick || values.sample || values.rest ? 1 : 5));
   const results = await runAll(mutants, repeats, Number(values.workers), names === undefined);
   const failed = results.filter(({ passed }) => !passed);
   if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, undefined, 2)}\n`);
