@@ -5,9 +5,9 @@
 // except what that file lists: libraries with a binary, and OpenTelemetry, which is optional.
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { compile } from '../packages/cli/bin/build-if-stale.mjs';
 import { writeEntryPoints } from './package/entry-points.mjs';
 import { forBundlers } from './package/for-bundlers.mjs';
 
@@ -21,9 +21,7 @@ function isForCheckout({ npm_command: command, npm_config_local_prefix: project,
 }
 
 if (!isForCheckout(process.env)) {
-  const tsc = join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc');
-  // Standard output is left to npm, which prints the tarball's name there.
-  execFileSync(process.execPath, [tsc, '-b', root], { stdio: ['ignore', 2, 2] });
+  if (!compile(root)) process.exit(1);
   const { bundleCode } = await import('./package/code.mjs');
   const { writeLicenses } = await import('./package/licenses.mjs');
   const { buildSites } = await import('./package/sites.mjs');

@@ -22,10 +22,13 @@ const stamp = new URL('stamp.json', home);
 /** A module finds what lies beside it from its own place, not from the packed file's. */
 const ownPlaces = {
   name: 'own places',
-  /** @param {string} code @param {string} id */
-  transform(code, id) {
-    const place = JSON.stringify(relative(fileURLToPath(home), id));
-    return id.startsWith(packages) ? code.replaceAll('import.meta.url', `new URL(${place}, import.meta.url).href`) : undefined;
+  transform: {
+    filter: { code: 'import.meta.url' },
+    /** @param {string} code @param {string} id */
+    handler(code, id) {
+      const place = JSON.stringify(relative(fileURLToPath(home), id));
+      return id.startsWith(packages) ? code.replaceAll('import.meta.url', `new URL(${place}, import.meta.url).href`) : undefined;
+    },
   },
 };
 
@@ -61,7 +64,8 @@ if (!isCurrent(home)) {
       external: ['lmdb', '@peculiar/x509', 'reflect-metadata'],
       plugins: [ownPlaces, lazyHttp],
       // A dynamic import gets a file of its own, as in the installed package. A command then parses only what it uses.
-      output: { entryFileNames: `${name}.js`, format: 'esm', comments: false, charset: 'ascii' },
+      // The pass that removes dead code would take a third of the time, and save 1 % of the size.
+      output: { entryFileNames: `${name}.js`, format: 'esm', comments: false, charset: 'ascii', minify: false },
       write: false,
       logLevel: 'warn',
       // Cycles through the index of a package only keep some chunks from being merged.

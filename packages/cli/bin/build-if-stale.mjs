@@ -2,7 +2,6 @@
 // Keeps the build of a checkout in step with its sources. The decision compares a digest of every source's path, size
 // and modification time with the digest that the last good build left behind: a few milliseconds when nothing changed,
 // and unlike "newer than" it also sees deleted files and restored old ones.
-// Surprising: a build by hand (`npm run build`) leaves no digest, so the next start asks tsc once more; it has nothing to do then.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -44,25 +43,46 @@ export function isStale(root) {
  */
 export function buildIfStale(root) {
   if (!isCheckout(root) || !isStale(root)) return;
-  const status = withLock(join(root, 'dist'), () => (isStale(root) ? build(root) : 0));
-  if (status !== 0) process.exit(1);
+  const isBuilt = withLock(join(root, 'dist'), () => {
+    if (!isStale(root)) return true;
+    process.stderr.write('building…\n');
+    return build(root, 'optional');
+  });
+  if (!isBuilt) process.exit(1);
 }
 
-/** @param {string} root */
-function build(root) {
-  process.stderr.write('building…\n');
+/**
+ * Compiles the packages, and builds the sites and the bundles.
+ * @param {string} root
+ * @param {'required' | 'optional'} bundles without them the modules run, which only start more slowly
+ * @returns whether it has succeeded
+ */
+export function build(root, bundles) {
   const digest = digestSources(root);
-  const manifest = createRequire(import.meta.url).resolve('typescript/package.json');
-  const tsc = join(manifest, '../bin/tsc');
-  const { status } = spawnSync(process.execPath, [tsc, '-b', root], { stdio: ['ignore', 2, 2] });
-  if (status !== 0) return status ?? 1;
-  const sites = spawnSync(process.execPath, [join(root, 'scripts/build-sites.mjs')], { stdio: ['ignore', 2, 2] });
-  if (sites.status !== 0) return sites.status ?? 1;
-  // If bundling fails, the modules run instead and only start more slowly.
-  spawnSync(process.execPath, [join(root, 'scripts/pack.mjs')], { stdio: 'ignore' });
+  if (!compile(root) || !run([join(root, 'scripts/build-sites.mjs')])) return false;
+  const isPacked = run([join(root, 'scripts/pack.mjs')], bundles === 'optional' ? { stdio: 'ignore' } : {});
+  if (!isPacked && bundles === 'required') return false;
   writeFileSync(digestPath(root), digest);
-  return 0;
+  return true;
 }
+
+/**
+ * The two settings save two fifths of the processor time. Each further checker of a package would infer the same types again, and
+ * by default Go collects garbage whenever the heap has doubled. The compiler then takes up to 800 MB.
+ * @param {string} root
+ * @returns whether it has succeeded
+ */
+export function compile(root) {
+  const tsc = join(createRequire(import.meta.url).resolve('typescript/package.json'), '../bin/tsc');
+  return run([tsc, '-b', root, '--checkers', '1'], { env: { GOGC: '400', ...process.env } });
+}
+
+/**
+ * Standard output is left to the command that waits for the build.
+ * @param {string[]} words
+ * @param {import('node:child_process').SpawnSyncOptions} [options]
+ */
+const run = (words, options) => spawnSync(process.execPath, words, { stdio: ['ignore', 2, 2], ...options }).status === 0;
 
 /** @param {string} root */
 const digestPath = (root) => join(root, 'dist/.built');
