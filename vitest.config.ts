@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { findTestFiles } from './scripts/testing/test-files.mjs';
 import { tierOf } from './scripts/testing/tiers.mjs';
-import { SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
+import { SHARED_PROCESS_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { compiledPackages } from './tests/support/compiled-packages.js';
 import { setCertificatesAside } from './tests/support/environment.js';
 import { LongestFirst } from './tests/support/longest-first.js';
@@ -23,9 +23,9 @@ const contains = (path: string, pattern: RegExp): boolean => pattern.test(readFi
 const PURE =
   /^packages\/(base|consensus|etcd-api|failure-detector|hashring|mvcc|recovery|simulator|store|wal)\/(?!.*\/browser\/)/;
 
-/** A file that changes what belongs to its whole process gets a process of its own. */
+/** A file that changes what belongs to its whole process gets a process of its own, unless each-file.ts undoes the change. */
 const CHANGES_PROCESS =
-  /\bvi\s*\.(spyOn|useFakeTimers|setSystemTime|stub\w+|resetModules)\(|\bprocess\.(chdir|umask|env\S+ =)[( ]|setFlagsFromString/;
+  /\bvi\s*\.(useFakeTimers|stubGlobal|resetModules)\(|'TZ'|\bprocess\.(chdir|umask|env\S+ =)[( ]|setFlagsFromString/;
 
 /** So does one that measures time, because the garbage of other files would cause longer pauses. */
 const MEASURES_TIME = /\bperformance\.now\(/;
@@ -36,7 +36,7 @@ const SIMULATES =
 
 function groupOf(path: string): Group {
   if (contains(path, /\bvi\.(mock|doMock)\(/)) return 'mocked';
-  if (/^tests\/(smoke|long|.+\/alone)\//.test(path)) return 'alone';
+  if (/^tests\/(long|.+\/alone)\//.test(path)) return 'alone';
   if (PURE.test(path)) return 'pure';
   if (/^tests\/(slow|release)\//.test(path) && contains(path, SIMULATES)) return 'virtual';
   if (/^tests\/(?!slow\/).+\//.test(path)) return 'real';
@@ -53,13 +53,15 @@ const SIMULATED: TestProjectInlineConfiguration['test'] = {
   hookTimeout: STARVED_TIMEOUT_MS,
 };
 
+const SHARED: TestProjectInlineConfiguration['test'] = { isolate: false, execArgv: SHARED_PROCESS_FLAGS };
+
 /** All groups share one queue, except `alone`, which follows it. */
 const GROUPS: Readonly<Record<Group, TestProjectInlineConfiguration['test']>> = {
-  pure: { ...SIMULATED, isolate: false },
+  pure: { ...SIMULATED, ...SHARED },
   virtual: SIMULATED,
   mocked: {},
   isolated: {},
-  unit: { isolate: false },
+  unit: SHARED,
   real: {},
   // These judge how a busy cluster reacts to faults, or load two processors.
   alone: { maxWorkers: 1 },

@@ -2,3 +2,6 @@
 
 /** Most objects of a simulation die young. */
 export const SIMULATION_FLAGS = ['--max-semi-space-size=64'];
+
+/** A process that runs hundreds of files keeps all their modules, and V8 would mark them again at each small step of its heap. */
+export const SHARED_PROCESS_FLAGS = [...SIMULATION_FLAGS, '--initial-old-space-size=256'];

@@ -8,7 +8,7 @@ const bench = useBenchForEach();
 /** More than a pipe holds. */
 const NODES = 3000;
 const through = (reader: string): { readonly stdout: string; readonly stderr: string } => {
-  const command = `"${process.execPath}" "${LAUNCHER}" ring show --nodes ${NODES} --keys 3000 --json | ${reader}`;
+  const command = `"${process.execPath}" "${LAUNCHER}" ring show --nodes ${NODES} --virtual-nodes 1 --keys 3000 --json | ${reader}`;
   return spawnSync('/bin/sh', ['-c', command], { cwd: bench.directory, encoding: 'utf8' });
 };
 

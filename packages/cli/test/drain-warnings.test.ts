@@ -3,6 +3,9 @@ import { drain } from '../src/commands/hosts.js';
 
 const events = vi.hoisted((): string[] => []);
 vi.mock('@reknit/operations/cluster', () => ({ findCluster: () => ({ dataDir: '/data' }) }));
+// These two would have vitest transform most of the product.
+vi.mock('@reknit/operations/common', () => ({}));
+vi.mock('../src/user-name.js', () => ({ userName: () => 'operator' }));
 vi.mock('@reknit/operations/moves', () => ({
   drainHost: async (_name, { dryRun }) => {
     if (!dryRun) events.push('moved');
