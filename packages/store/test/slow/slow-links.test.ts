@@ -1,8 +1,8 @@
 // Links that are slow but healthy. The heartbeat and the election time-out are raised to fit, as an operator would do.
 import { expect, it } from 'vitest';
-import { change } from './support/changes.js';
-import { bytes } from './support/etcd-calls.js';
-import { type Answer, TestCluster, type TestMember } from './support/test-cluster.js';
+import { change } from '../support/changes.js';
+import { bytes } from '../support/etcd-calls.js';
+import { type Answer, TestCluster, type TestMember } from '../support/test-cluster.js';
 
 const PATIENT = { heartbeatInterval: 500, electionTimeout: 5000, segmentBytes: 16 * 1024 * 1024 };
 

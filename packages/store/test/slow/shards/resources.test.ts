@@ -1,10 +1,10 @@
 import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
-import { ShardBudget } from '../../src/shards/budget.js';
-import { bytes, callsOf } from '../support/etcd-calls.js';
-import type { TestMember } from '../support/test-cluster.js';
-import { shardCalls } from './shard-calls.js';
-import { ShardedCluster } from './sharded-cluster.js';
+import { ShardBudget } from '../../../src/shards/budget.js';
+import { shardCalls } from '../../shards/shard-calls.js';
+import { ShardedCluster } from '../../shards/sharded-cluster.js';
+import { bytes, callsOf } from '../../support/etcd-calls.js';
+import type { TestMember } from '../../support/test-cluster.js';
 
 const MIB = 1024 * 1024;
 const PATIENT = { rebuildReplicasAfter: 300_000 };

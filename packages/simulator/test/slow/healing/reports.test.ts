@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { HealingCluster } from '../../src/healing/healing-cluster.js';
+import { HealingCluster } from '../../../src/healing/healing-cluster.js';
 
 async function atRest(): Promise<HealingCluster> {
   const cluster = new HealingCluster({ seed: 1, agents: 'one', faults: [] });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { describeOverProtocols } from './support/over-protocols.js';
-import { TestCluster } from './support/test-cluster.js';
+import { describeOverProtocols } from '../support/over-protocols.js';
+import { TestCluster } from '../support/test-cluster.js';
 
 const MEMBERS = 3;
 const SECONDS = 10;

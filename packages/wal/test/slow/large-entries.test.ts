@@ -2,10 +2,10 @@
 import { carriedCrc32c, copyOf } from '@reknit/base';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { carriedBytes, checksummedRuns, flipIn, flips } from '../../../tests/support/large-bytes.js';
-import { searchSize } from '../../../tests/support/search-size.js';
-import type { GroupId, Wal } from '../src/index.js';
-import { appendOf, Bench, entryOf, slotOf } from './support.js';
+import { carriedBytes, checksummedRuns, flipIn, flips } from '../../../../tests/support/large-bytes.js';
+import { searchSize } from '../../../../tests/support/search-size.js';
+import type { GroupId, Wal } from '../../src/index.js';
+import { appendOf, Bench, entryOf, slotOf } from '../support.js';
 
 const SECTOR = 512;
 const RUNS = { numRuns: searchSize({ short: 15, long: 500 }) };
