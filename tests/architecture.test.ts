@@ -56,6 +56,9 @@ function layering(all: readonly Package[]): readonly string[] {
   ]);
 }
 
+/** The first file of a process of its own has nobody above it. */
+const isProgram = ({ path }: Source): boolean => path.endsWith('-program.ts');
+
 function forbiddenImports(files: readonly Source[], all: readonly Package[]): readonly string[] {
   const violation = (source: Source, target: string): string | undefined => {
     if (target.startsWith('.')) return escapes(source.path, target) ? 'leaves its package' : undefined;
@@ -64,7 +67,7 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
     const owner = all.find((one) => one.name === source.package)!;
     if (!owner.dependencies.includes(name!)) return 'is not among its dependencies';
     if (!all.find((one) => one.name === name)?.exports.includes(`.${entry ?? ''}`)) return 'is no public entry point';
-    if (platformEntries.includes(`${name}${entry}`) && !outermost.includes(owner.name))
+    if (platformEntries.includes(`${name}${entry}`) && !outermost.includes(owner.name) && !isProgram(source))
       return 'chooses the platform below the host';
     if (target === '@reknit/runtime/proc' && owner.name !== 'drivers') return 'is for the drivers only';
     return undefined;

@@ -9,6 +9,7 @@ import { keysOfCluster, Load } from '../support/backup-load.js';
 import { testAuthority } from '../support/certificates.js';
 import { enableUsers } from '../support/clients.js';
 import { planMember, planMembers } from '../support/members.js';
+import { ON_NODE } from '../support/on-node.js';
 import { expectFailure } from '../support/reknit-command.js';
 import { LAST_RELEASE } from '../support/releases.js';
 
@@ -36,9 +37,10 @@ test('with TLS and users the commands back up, verify, go back by time and prefi
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   let status: BackupStatus = {};
-  const storage = await openStorage({ to: bench.path('secure') });
+  const storage = await openStorage({ to: bench.path('secure') }, ON_NODE.clock);
   const schedule = { everyMs: 3_600_000, keepMs: 3_600_000, flushMs: 30, signal: stop.signal };
   const running = runBackup({
+    ...ON_NODE,
     storage,
     client,
     scratchDirectory: bench.directory,

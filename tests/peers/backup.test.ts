@@ -1,4 +1,5 @@
 // Backups with a real S3 server, and of a real etcd.
+
 import { execFileSync } from 'node:child_process';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,6 +13,7 @@ import { keysOfCluster, keysOfSnapshot, Load } from '../support/backup-load.js';
 import { clientAt } from '../support/clients.js';
 import { listenOnLoopback } from '../support/listen.js';
 import { ETCD, planMember, restoreEtcd, useEtcd } from '../support/members.js';
+import { ON_NODE } from '../support/on-node.js';
 import { useBench } from '../support/reknit-command.js';
 import { S3_CREDENTIALS, S3_ENV_FILE, type S3Server, startS3 } from '../support/s3-server.js';
 
@@ -27,7 +29,7 @@ beforeAll(async () => {
 });
 afterAll(() => s3?.kill());
 
-const open = (to: string, credentials = S3_CREDENTIALS) => openStorage({ to, endpoint: s3.endpoint }, credentials);
+const open = (to: string, credentials = S3_CREDENTIALS) => openStorage({ to, endpoint: s3.endpoint }, ON_NODE.clock, credentials);
 
 test('objects of any size come back, and a listing keeps to its prefix and spans several pages', async () => {
   const storage = await open('s3://backups/sizes & more');
@@ -83,7 +85,7 @@ async function startBadProxy(): Promise<{ readonly endpoint: string; readonly re
 test('flipped bits are refused by the server, and lost answers and broken downloads change nothing', async () => {
   const { endpoint, refusals } = await startBadProxy();
   const to = "s3://backups/it's (ü)*";
-  const storage = await openStorage({ to, endpoint }, { ...S3_CREDENTIALS, AWS_SESSION_TOKEN: 'a/token+=' });
+  const storage = await openStorage({ to, endpoint }, ON_NODE.clock, { ...S3_CREDENTIALS, AWS_SESSION_TOKEN: 'a/token+=' });
   for (const bytes of [randomBytes(1000), randomBytes(9 * 2 ** 20)]) {
     await storage.write(`b/${bytes.length}`, chunksOf(bytes));
     expect((await collect(storage.read(`b/${bytes.length}`))).equals(bytes)).toBe(true);
@@ -108,6 +110,7 @@ test('the encrypted backup of an etcd outlasts the death of the S3 server, and e
   const schedule = { everyMs: 3_600_000, keepMs: 3_600_000, flushMs: 50 };
   const onStatus = (next: BackupStatus): void => void (status = next);
   const running = runBackup({
+    ...ON_NODE,
     ...repository,
     ...schedule,
     client,

@@ -1,4 +1,5 @@
 // The follower of the backup package against a real etcd that is written to, compacted, killed and replaced.
+
 import type { Flags } from '@reknit/drill/kit';
 import { expect, onTestFinished, test } from 'vitest';
 import { readHead } from '../../packages/backup/src/follow/calls.js';
@@ -7,6 +8,7 @@ import { type FollowOptions, follow } from '../../packages/backup/src/follow/fol
 import { createClient } from '../../packages/client/src/index.js';
 import { clientAt } from '../support/clients.js';
 import { useEtcd } from '../support/members.js';
+import { ON_NODE } from '../support/on-node.js';
 
 const etcd = await useEtcd({ 'heartbeat-interval': 20, 'election-timeout': 200 });
 const client = clientAt(etcd.endpoint);
@@ -14,7 +16,7 @@ const client = clientAt(etcd.endpoint);
 /** Returns a function that pulls until everything written before its call has been delivered. */
 async function following(options: Partial<FollowOptions> = {}): Promise<() => Promise<Change[]>> {
   const own = createClient({ endpoints: etcd.endpoint, timeoutMs: 1000 });
-  const changes = follow({ client: own, after: (await readHead(client)).revision, markIntervalMs: 20, ...options });
+  const changes = follow({ ...ON_NODE, client: own, after: (await readHead(client)).revision, markIntervalMs: 20, ...options });
   onTestFinished(async () => {
     await changes.return();
     own.close();

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { stored, useBackupBench } from '../support/backup-bench.js';
 import { keysOfCluster, Load } from '../support/backup-load.js';
 import { planMembers, startMembers } from '../support/members.js';
+import { ON_NODE } from '../support/on-node.js';
 import type { Running } from '../support/reknit-command.js';
 
 export function testBackupUnderLoad(protocol: string): void {
@@ -43,7 +44,7 @@ export function testBackupUnderLoad(protocol: string): void {
     const last = write(restored.endpoints);
     await stored(last, after);
     await last.kill();
-    const { branches } = await readCatalogue(await openStorage({ to: bench.path(protocol) }));
+    const { branches } = await readCatalogue(await openStorage({ to: bench.path(protocol) }, ON_NODE.clock));
     expect(branches.map(({ lastRevision }) => lastRevision)).toEqual([after, load.revision]);
   });
 }

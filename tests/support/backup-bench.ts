@@ -7,9 +7,12 @@ import { type Running, useBench } from './reknit-command.js';
 export const WRITER = `
   import { openStorage, readKeyFile, runBackup } from '${new URL('../../packages/backup/dist/index.js', import.meta.url)}';
   import { createClient } from '${new URL('../../packages/client/dist/index.js', import.meta.url)}';
+  import { createNodeRuntime } from '${new URL('../../packages/runtime/dist/node/index.js', import.meta.url)}';
+  const { clock, random } = createNodeRuntime({ log: console });
   const [to, endpoints] = process.argv.slice(2);
   await runBackup({
-    storage: await openStorage({ to }), key: await readKeyFile('key'), client: createClient({ endpoints }), scratchDirectory: '.',
+    clock, random, storage: await openStorage({ to }, clock),
+    key: await readKeyFile('key'), client: createClient({ endpoints }), scratchDirectory: '.',
     everyMs: 300, keepMs: 3600000, flushMs: 30, signal: new AbortController().signal,
     onStatus: ({ storedRevision }) => console.log('stored', storedRevision ?? 'nothing', ''),
   });`;

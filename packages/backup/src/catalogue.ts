@@ -11,7 +11,8 @@
 //
 // Earlier versions do not know the files `place`, `history`, `origin` and `late`, and leave them alone.
 // Files are never changed. The generation rises when a user declares that a cluster with lower revisions succeeds the stored one.
-import { randomBytes } from 'node:crypto';
+import { toHex } from '@reknit/base';
+import type { Random } from '@reknit/runtime';
 import type { FileHeader } from './format/framing.js';
 import type { Storage, StoredFile } from './storage/storage.js';
 import { formatTime } from './time.js';
@@ -86,13 +87,16 @@ export interface Catalogue {
 const revisionText = (revision: number): string => String(revision).padStart(16, '0');
 const timeText = (time: number): string => formatTime(time).replace(/[-:.]/g, '');
 const timeOf = (text: string): number => Date.parse(text.replace(/^(.{4})(..)(.{5})(..)(..)/, '$1-$2-$3:$4:$5.'));
-const randomText = (): string => randomBytes(4).toString('hex');
+const randomText = (random: Random): string => toHex(random.bytes(4));
 
-export const newBranchName = (generation: number, cluster: string): string => `${generation}-${cluster}-${randomText()}`;
+export const newBranchName = (generation: number, cluster: string, random: Random): string =>
+  `${generation}-${cluster}-${randomText(random)}`;
 
-export function fileNameOf({ kind, branch, after, revision, time }: FileHeader): string {
+export function fileNameOf({ kind, branch, after, revision, time }: FileHeader, random: Random): string {
   const end = `${revisionText(revision)}-${timeText(time)}`;
-  return kind === 'log' ? `${branch}/log-${revisionText(after)}-${end}-${randomText()}.rkb` : `${branch}/snapshot-${end}.rkb`;
+  return kind === 'log'
+    ? `${branch}/log-${revisionText(after)}-${end}-${randomText(random)}.rkb`
+    : `${branch}/snapshot-${end}.rkb`;
 }
 
 export const markNameOf = (mark: Omit<VerifiedMark, keyof StoredFile>): string =>

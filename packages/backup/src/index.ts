@@ -44,7 +44,7 @@ export {
 export { demandRoom, explainLocal } from './scratch-file.js';
 export { openStorage, type StorageSettings } from './storage/open-storage.js';
 export type { Storage, StoredFile } from './storage/storage.js';
-export { type BackupClock, systemClock } from './time.js';
+export type { BackupClock } from './time.js';
 export { type RunBackupOptions, runBackup } from './write/run-backup.js';
 export type { BackupProblem, BackupStatus } from './write/status.js';
 export { type BackupNowOptions, backupNow, explainCluster, tryPlace } from './write/take-snapshot.js';

@@ -1,6 +1,7 @@
 // The identity of a place. The first writer puts a file with a random id there, and the cluster remembers that id. A place without the
 // file is another one, such as the empty mount point of a share, and nothing is written to it.
-import { randomBytes } from 'node:crypto';
+import { toHex } from '@reknit/base';
+import type { Random } from '@reknit/runtime';
 import { type Catalogue, placeNameOf } from './catalogue.js';
 import { BackupError, isFileFault, messageOf } from './errors.js';
 import { type Chunks, chunksOf, collect, isRemote, type Storage, type StoredFile } from './storage/storage.js';
@@ -27,7 +28,7 @@ export function volatileMemory(): PlaceMemory {
   };
 }
 
-export const randomId = (): string => randomBytes(8).toString('hex');
+export const randomId = (random: Random): string => toHex(random.bytes(8));
 
 export const otherPlace = ({ place }: Storage): BackupError =>
   new BackupError(
@@ -36,15 +37,21 @@ export const otherPlace = ({ place }: Storage): BackupError =>
       'Mount it or put its files back. To begin a new backup there, run `reknit backup now --new-place`.',
   );
 
+interface PlaceAccess {
+  readonly storage: Storage;
+  readonly memory: PlaceMemory;
+  readonly signal: AbortSignal;
+}
+
 /** Gives the place an identity if it has none, and has the cluster remember it. */
 export async function adoptPlace(
-  { storage, memory, signal }: { readonly storage: Storage; readonly memory: PlaceMemory; readonly signal: AbortSignal },
+  { storage, memory, signal, random }: PlaceAccess & { readonly random: Random },
   { places }: Catalogue,
   previous: PlaceRecord | undefined,
   history: string,
 ): Promise<PlaceRecord> {
   if (previous !== undefined && places.includes(previous.place)) return previous;
-  const place = places[0] ?? randomId();
+  const place = places[0] ?? randomId(random);
   if (places.length === 0) await storage.write(placeNameOf(place), chunksOf(Buffer.from('{"version":1}\n')), signal);
   return memory.replace(previous, { place, history }, signal);
 }
@@ -54,7 +61,7 @@ export async function adoptPlace(
  * meanwhile, and not with whatever the work finds missing there.
  */
 export async function inKnownPlace<Result>(
-  { storage, memory, signal }: { readonly storage: Storage; readonly memory: PlaceMemory; readonly signal: AbortSignal },
+  { storage, memory, signal }: PlaceAccess,
   work: (storage: Storage) => Promise<Result>,
 ): Promise<Result> {
   const known = await memory.recall(signal).catch((cause) => {

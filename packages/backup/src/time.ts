@@ -3,16 +3,6 @@ import type { Clock } from '@reknit/runtime';
 
 export type BackupClock = Pick<Clock, 'now' | 'wall' | 'after'>;
 
-/** The clock of callers that pass none. */
-export const systemClock: BackupClock = {
-  now: () => performance.now() as Millis,
-  wall: () => Date.now() as Millis,
-  after(delay, callback) {
-    const timer = setTimeout(callback, delay);
-    return { cancel: () => clearTimeout(timer) };
-  },
-};
-
 /** Resolves after the delay, or as soon as the signal aborts. */
 export function pause(clock: BackupClock, delayMs: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted) return Promise.resolve();

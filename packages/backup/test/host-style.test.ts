@@ -1,6 +1,8 @@
 // A service that refuses the bucket in the path, as OSS and COS do. Every name leads to the mock.
+
 import dns from 'node:dns';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ON_NODE } from '../../../tests/support/on-node.js';
 import { openStorage } from '../src/storage/open-storage.js';
 import { chunksOf, collect } from '../src/storage/storage.js';
 import { refusal, S3Mock } from './support/s3-mock.js';
@@ -16,7 +18,7 @@ test.each([
   mock.fault = ({ request, perform }) =>
     request.headers.host?.startsWith('shop.localhost:') ? perform() : refusal(403, 'SecondLevelDomainForbidden');
   const settings = { to: 's3://shop/store', endpoint: mock.endpoint.replace('127.0.0.1', host) };
-  const storage = await openStorage(settings, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden' });
+  const storage = await openStorage(settings, ON_NODE.clock, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden' });
   await storage.write('file', chunksOf(Buffer.from('some')));
   expect(String(await collect(storage.read('file')))).toBe('some');
   expect([mock.operations, [...mock.objects.keys()]]).toEqual([operations, ['/store/file']]);

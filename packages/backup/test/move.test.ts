@@ -1,11 +1,12 @@
 // Guards of a move that need only one cluster. Whole moves are in tests/peers.
+
 import { Code, createClient, EtcdError } from '@reknit/client';
 import { expect, test } from 'vitest';
+import { ON_NODE } from '../../../tests/support/on-node.js';
 import { moveCluster } from '../src/index.js';
 import { headOf, isEndOfLease, revisionsAfter } from '../src/move/history.js';
 import { ask } from '../src/move/move-error.js';
 import { leaseOfDeleted } from '../src/move/operations.js';
-import { systemClock } from '../src/time.js';
 import { Bench } from './support/bench.js';
 
 test('the source is refused as the target even if it does not tell its status', async () => {
@@ -13,6 +14,7 @@ test('the source is refused as the target even if it does not tell its status', 
   await using same = createClient({ endpoints: endpoint });
   const silent = { ...same, maintenance: { ...same.maintenance, status: () => Promise.reject(new Error('too slow')) } };
   const moving = moveCluster({
+    ...ON_NODE,
     source: client,
     connectTarget: () => ({ client: silent, endpoints: ['the-source'], user: undefined }),
     startTarget: async () => undefined,
@@ -27,7 +29,7 @@ test('the source is refused as the target even if it does not tell its status', 
 
 test("a client's deletion is not taken for the end of the lease of its first key", async () => {
   const { client } = await Bench.start();
-  const clusters = { source: client, clock: systemClock };
+  const clusters = { source: client, clock: ON_NODE.clock };
   const lease = (await client.leases.grant({ ttl: 600 })).ID;
   for (const key of ['a/leased', 'b/1', 'b/2']) await client.kv.put({ key, value: '', lease });
   await client.kv.put({ key: 'a/plain', value: '' });
@@ -48,7 +50,7 @@ test('the lease of deleted keys is found at a target that leaves leases out of a
     return request.keysOnly ? { ...answer, kvs: answer.kvs.map((kv) => ({ ...kv, lease: 0n })) } : answer;
   };
   const deletion = { type: 'delete', kv: { key: Buffer.from('leased') } };
-  expect(await leaseOfDeleted({ target: { ...client, kv: { ...client.kv, range } }, clock: systemClock }, [deletion])).toBe(
+  expect(await leaseOfDeleted({ target: { ...client, kv: { ...client.kv, range } }, clock: ON_NODE.clock }, [deletion])).toBe(
     lease,
   );
 });

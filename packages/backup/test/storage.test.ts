@@ -1,9 +1,11 @@
 // The folder and the settings. s3.test.ts has S3 servers that misbehave.
+
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listenOnLoopback } from '../../../tests/support/listen.js';
+import { ON_NODE } from '../../../tests/support/on-node.js';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
 import { openStorage, readKeyFile } from '../src/index.js';
 import { chunksOf, collect } from '../src/storage/storage.js';
@@ -26,7 +28,7 @@ async function serve(listener: RequestListener): Promise<string> {
 
 test('a file appears in a folder only when it is whole, and only its owner reads it', async () => {
   const to = join(directory, 'new', 'place');
-  const storage = await openStorage({ to });
+  const storage = await openStorage({ to }, ON_NODE.clock);
   expect(await storage.list()).toEqual([]);
   async function* broken(): AsyncIterable<Uint8Array> {
     yield Buffer.from('half');
@@ -46,7 +48,7 @@ test('a file appears in a folder only when it is whole, and only its owner reads
 
 test('a folder that has vanished is not made again', async () => {
   const disk = mkdtempSync(join(directory, 'disk-'));
-  const storage = await openStorage({ to: join(disk, 'place') });
+  const storage = await openStorage({ to: join(disk, 'place') }, ON_NODE.clock);
   await storage.write('b/f', some());
   rmSync(join(disk, 'place'), { recursive: true });
   for (const name of ['b/g', 'g']) await expect(storage.write(name, some())).rejects.toMatchObject({ fault: 'storage-away' });
@@ -54,7 +56,7 @@ test('a folder that has vanished is not made again', async () => {
 });
 
 test('a file in the place of the folder is a fault of the storage', async () => {
-  const storage = await openStorage({ to: fileWith('') });
+  const storage = await openStorage({ to: fileWith('') }, ON_NODE.clock);
   await expect(storage.list()).rejects.toMatchObject({ fault: 'storage-away' });
   await expect(storage.write('b/f', some())).rejects.toMatchObject({ fault: 'storage-away' });
 });
@@ -71,7 +73,7 @@ test.each([
   [{ to: 's3://bucket', envFile: join(directory, 'absent') }, credentials, /cannot be read/],
   [{ to: 's3://bucket', envFile: fileWith('# keys\nhidden\n') }, credentials, /Line 2 /],
 ])('the settings %j are refused without quoting a secret', async (settings, environment, message) => {
-  const error = await openStorage(settings, environment).catch((thrown) => thrown);
+  const error = await openStorage(settings, ON_NODE.clock, environment).catch((thrown) => thrown);
   expect(error).toMatchObject({ fault: 'bad-setting', message: expect.stringMatching(message) });
   expect(error.message).not.toContain('hidden');
 });
@@ -84,7 +86,10 @@ test('a named file replaces the credentials of the environment, however an edito
   });
   const text = '\ufeff# keys\r\nexport AWS_ACCESS_KEY_ID = "filed" # ours\r\n\r\nAWS_SECRET_ACCESS_KEY=a/b+c=';
   for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le')])
-    await (await openStorage({ to: 's3://bucket//a/', endpoint, envFile: fileWith(bytes) }, credentials)).write('f', some());
+    await (await openStorage({ to: 's3://bucket//a/', endpoint, envFile: fileWith(bytes) }, ON_NODE.clock, credentials)).write(
+      'f',
+      some(),
+    );
   expect(seen).toEqual(['/bucket/a/f filed', '/bucket/a/f filed']);
 });
 

@@ -15,7 +15,7 @@ import { type Millis, utf8Decode } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
 import { BACKUP_DEFAULTS, type BackupSettings } from '@reknit/config';
 import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
-import { type Clock, sleep } from '@reknit/runtime';
+import { type Clock, type Random, sleep } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
 import type { Job, Message } from '../../../packages/host/src/agent/backup/messages.js';
 import type { Launch, WorkerEvents } from '../../../packages/host/src/agent/backup/term.js';
@@ -52,6 +52,7 @@ export class Backups {
   readonly #world: World;
   readonly #time: VirtualTime;
   readonly #clock: Clock;
+  readonly #random: Random;
   readonly #directory: string;
   readonly #jobs: Set<Promise<void>> = new Set();
   #trialBranches: readonly string[] = [];
@@ -62,6 +63,7 @@ export class Backups {
     this.#directory = directory;
     this.#world = world;
     this.#time = time;
+    this.#random = world.prng('backups');
     this.#clock = time.withRealWork(clock);
     const schedule = { everyMs: SNAPSHOT_EVERY_MS, verifyEveryMs: DECLARED.verifyEveryMs };
     this.settings = { ...BACKUP_DEFAULTS, ...schedule, to: PLACE, keyFile: join(this.#directory, 'key') };
@@ -156,6 +158,7 @@ export class Backups {
     const clients: Client[] = [];
     const platform: JobPlatform = {
       clock,
+      random: this.#random,
       tell: async (message) => void (isAlive() && onMessage(message)),
       openStorage: async () => this.place.seenFrom(site.name, isAlive),
       connect: ({ endpoints }, keyspace) => {

@@ -3,7 +3,7 @@
 // versions of etcd send them ahead of events.
 import { equalBytes, nextBackOffMs, toHex } from '@reknit/base';
 import { type Client, EtcdError, type WatchEvent } from '@reknit/client';
-import { type BackupClock, systemClock } from '../time.js';
+import type { BackupClock } from '../time.js';
 import { FIRST_KEY, isTransient, readAlarms, readAuthStatus, readHead, SCAN_TIMEOUT_MS } from './calls.js';
 import { type Change, FollowError, type Revision } from './changes.js';
 import { type LeaseSurvey, LeaseTracker } from './lease-tracker.js';
@@ -21,7 +21,7 @@ export interface FollowOptions {
   /** It is called before each watch, and rejects if another store answers. */
   readonly checkSource?: (() => Promise<void>) | undefined;
   readonly signal?: AbortSignal | undefined;
-  readonly clock?: BackupClock | undefined;
+  readonly clock: BackupClock;
   /** The time between two `caught-up` marks. The default is 1000. */
   readonly markIntervalMs?: number | undefined;
   /** How long the cluster may fail to answer. The default is 60,000. */
@@ -67,7 +67,7 @@ class Follower {
   constructor(options: FollowOptions) {
     this.#options = options;
     this.#client = options.client;
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = options.clock;
     this.#feed = new RevisionFeed(options.client, this.#clock, () => this.#wake());
     this.#leases = new LeaseTracker(options.client, options.leases ?? []);
     this.#clusterId = options.clusterId;

@@ -10,7 +10,7 @@ import { listKeyspaces } from './run-keyspaces.js';
 
 /** Returns undefined if neither the cluster nor the destination has a sharded keyspace. Otherwise the destination gets an identity. */
 export async function derivedMemory(options: BackupNowOptions): Promise<PlaceMemory | undefined> {
-  const { client, storage, signal = new AbortController().signal } = options;
+  const { client, storage, random, signal = new AbortController().signal } = options;
   const keyspaces = await listKeyspaces(client, signal);
   const files = await storage.list(signal);
   if (keyspaces.length + manifestsAmong(files).length === 0) return undefined;
@@ -21,6 +21,6 @@ export async function derivedMemory(options: BackupNowOptions): Promise<PlaceMem
   const catalogue = await readCatalogue({ list: async () => files }, signal);
   const own = catalogue.branches.find(({ origin, history }) => origin?.store === store.id && history !== undefined);
   const memory = volatileMemory();
-  await adoptPlace({ storage, memory, signal }, catalogue, undefined, own?.history?.id ?? store.id);
+  await adoptPlace({ storage, memory, signal, random }, catalogue, undefined, own?.history?.id ?? store.id);
   return memory;
 }

@@ -5,7 +5,7 @@ import { type Client, Code, EtcdError, type KeyspaceSummary } from '@reknit/clie
 import { BackupError } from '../errors.js';
 import { GuardedStorage, type PlaceMemory } from '../place.js';
 import { isRemote, type Storage } from '../storage/storage.js';
-import { type BackupClock, pause, systemClock } from '../time.js';
+import { type BackupClock, pause } from '../time.js';
 import { type RunBackupOptions, runBackup } from '../write/run-backup.js';
 import { type BackupStatus, Problems } from '../write/status.js';
 import { type BackupNowOptions, backupNow, explainCluster } from '../write/take-snapshot.js';
@@ -49,7 +49,7 @@ export async function runClusterBackup(options: ClusterBackupOptions): Promise<v
 
 /** Stores one snapshot of each shard, and returns their number. A backup of `default` must have given the place its identity. */
 export async function backupShardsNow(options: BackupNowOptions & ShardAccess): Promise<number> {
-  const { client, memory, connectShard, clock = systemClock, signal = new AbortController().signal } = options;
+  const { client, memory, connectShard, clock, signal = new AbortController().signal } = options;
   const [keyspaces, known] = await Promise.all([listKeyspaces(client, signal), memory.recall(signal)]);
   if (known === undefined) return 0;
   const guarded = new GuardedStorage(options.storage, known.place);
@@ -102,7 +102,7 @@ class KeyspaceBackups {
   #crash: (error: unknown) => void = () => undefined;
 
   constructor(options: ClusterBackupOptions) {
-    const { clock = systemClock, flushMs = 1000, storage, signal } = options;
+    const { clock, flushMs = 1000, storage, signal } = options;
     this.#options = options;
     this.#clock = clock;
     this.#storage = withSharedListing(storage, clock, flushMs * FLUSHES_PER_LISTING[isRemote(storage) ? 's3' : 'folder'], signal);

@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import type { Client } from '@reknit/client';
 import { isTransient, readHead } from '../follow/calls.js';
-import { type BackupClock, pause, systemClock } from '../time.js';
+import { type BackupClock, pause } from '../time.js';
 import { checkTarget, refuseSourceAsTarget } from './check-target.js';
 import { Following, type SwitchRequest } from './following.js';
 import { isEndOfLease, revisionsAfter } from './history.js';
@@ -36,7 +36,7 @@ export interface MoveOptions extends ProgressFile {
   takeSwitchRequest(): SwitchRequest | undefined;
   readonly report: Report;
   readonly signal: AbortSignal;
-  readonly clock?: BackupClock | undefined;
+  readonly clock: BackupClock;
 }
 
 /** A restored lease runs from the target's first election, so the move must notice the target well within the shortest TTL. */
@@ -73,7 +73,7 @@ export async function moveCluster(options: MoveOptions): Promise<MoveResult> {
 }
 
 async function begin(options: MoveOptions, file: string, clusterId: bigint): Promise<Progress> {
-  const { source, report, signal, clock = systemClock } = options;
+  const { source, report, signal, clock } = options;
   const { revision, auth } = await saveSnapshot({ side: 'source', client: source, clock, file, report, signal });
   const progress: Progress = {
     format: 1,
@@ -108,7 +108,7 @@ async function reachTarget(options: MoveOptions, sourceCluster: bigint): Promise
 }
 
 async function waitForTarget(options: MoveOptions, sourceCluster: bigint): Promise<MoveTarget> {
-  const { signal, clock = systemClock } = options;
+  const { signal, clock } = options;
   const giveUpAt = clock.now() + options.waitMs;
   for (;;) {
     const target = await reachTarget(options, sourceCluster);
@@ -132,7 +132,7 @@ async function moveTo(
   sourceCluster: bigint,
   earlier: Progress | undefined,
 ): Promise<MoveResult> {
-  const { report, signal, clock = systemClock } = options;
+  const { report, signal, clock } = options;
   const clusters = { source: options.source, target: target.client, clock };
   const leases = new TargetLeases(clusters);
   const ended = new AbortController();
@@ -160,7 +160,7 @@ async function moveTo(
 }
 
 /** A client that was forgotten may have written to the source after the switch-over. */
-async function confirmFinished({ source, clock = systemClock }: MoveOptions, result: MoveResult): Promise<MoveResult> {
+async function confirmFinished({ source, clock }: MoveOptions, result: MoveResult): Promise<MoveResult> {
   const clusters = { source, clock };
   for await (const revision of revisionsAfter(clusters, 'source', result.sourceRevision)) {
     if (await isEndOfLease(clusters, revision)) continue;

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { EnvFileError, parseCredentials } from '@reknit/base';
 import { BackupError, messageOf } from '../errors.js';
-import { type BackupClock, systemClock } from '../time.js';
+import type { BackupClock } from '../time.js';
 import { folderStorage } from './folder.js';
 import type { S3Settings } from './s3.js';
 import type { S3Credentials } from './s3-signature.js';
@@ -26,8 +26,8 @@ const refuse = (message: string): BackupError => new BackupError('bad-setting', 
 /** It does not contact the storage yet. The S3 client is loaded only for an `s3://` place. */
 export async function openStorage(
   settings: StorageSettings,
+  clock: BackupClock,
   environment: Environment = process.env,
-  clock: BackupClock = systemClock,
 ): Promise<Storage> {
   const { to } = settings;
   if (to !== '' && !/^s3:|^\w+:\/\//i.test(to)) return folderStorage(resolve(to));

@@ -8,7 +8,7 @@ import { follow } from '../follow/follow.js';
 import { GuardedStorage, type PlaceMemory } from '../place.js';
 import { pruneHistory } from '../prune.js';
 import { chunksOf } from '../storage/storage.js';
-import { type BackupClock, pause } from '../time.js';
+import { pause } from '../time.js';
 import { Audit, type Verdict } from './audit.js';
 import { type ChosenBranch, nameHistory } from './choose-branch.js';
 import { type LogStart, LogWriter } from './log-writer.js';
@@ -17,7 +17,6 @@ import { demandSameStore } from './store-identity.js';
 import { type SourceOptions, storeSnapshot, type TakenSnapshot, takeSnapshot } from './take-snapshot.js';
 
 export interface WriterOptions extends SourceOptions {
-  readonly clock: BackupClock;
   readonly everyMs: number;
   readonly keepMs: number;
   readonly flushMs: number;
@@ -92,7 +91,7 @@ export class BranchWriter {
       after: continues?.after ?? first!.content.revision,
       leases: first?.content.leases ?? [],
     };
-    this.#log = new LogWriter({ storage, key: branch.key }, this.#start);
+    this.#log = new LogWriter({ storage, key: branch.key }, this.#start, options.random);
     this.#followed = { revision: this.#start.after, time: continues?.branch.lastTime ?? first!.time, lateMs: LATE_MS.first };
     if (first !== undefined) this.#storedAuth = authText(first.content.auth.enabled, first.content.auth.revision);
     const stored = continues?.branch.snapshots.at(-1);

@@ -6,6 +6,7 @@
 //   - It begins a new lineage if it was restored or recovered, or if the proof is incomplete. No lineage prunes another.
 //   - Any other cluster is refused.
 import { createHash } from 'node:crypto';
+import type { Random } from '@reknit/runtime';
 import {
   type Branch,
   type Catalogue,
@@ -43,6 +44,7 @@ export interface ChosenBranch extends Origin {
 
 interface Options extends CompareOptions {
   readonly clock: BackupClock;
+  readonly random: Random;
   /** The user declares that this cluster succeeds whatever is stored. */
   readonly newBranch?: boolean | undefined;
   /** The user declares that this place replaces the one that the cluster remembers. */
@@ -72,12 +74,12 @@ interface Admission extends Pick<ChosenBranch, 'continues'> {
 
 /** Also gives the place its identity, if the caller has a memory. */
 export async function chooseBranch(options: Options): Promise<ChosenBranch> {
-  const { storage, memory, signal } = options;
+  const { storage, memory, signal, random } = options;
   const { known, catalogue } = await openPlace(options);
-  const fresh = randomId();
+  const fresh = randomId(random);
   const named = (id: string): string | undefined => (memory === undefined || options.namesHistory === false ? undefined : id);
   const branch = await decide(options, catalogue, named(known?.history ?? fresh));
-  const record = memory && (await adoptPlace({ storage, memory, signal }, catalogue, known, known?.history ?? fresh));
+  const record = memory && (await adoptPlace({ storage, memory, signal, random }, catalogue, known, known?.history ?? fresh));
   const newestGeneration = Math.max(Number.parseInt(branch.name, 10), catalogue.branches[0]?.generation ?? 0);
   const key = await keyInUse({ ...options, storage: storage.whole ?? storage }, signal);
   return { ...branch, key, newestGeneration, place: record?.place, history: record && named(record.history) };
@@ -86,7 +88,7 @@ export async function chooseBranch(options: Options): Promise<ChosenBranch> {
 /** Throws what `chooseBranch` would, and writes nothing. */
 export async function demandUsablePlace(options: Options): Promise<void> {
   const { known, catalogue } = await openPlace(options);
-  await decide(options, catalogue, options.memory && (known?.history ?? randomId()));
+  await decide(options, catalogue, options.memory && (known?.history ?? randomId(options.random)));
 }
 
 async function openPlace({
@@ -130,7 +132,7 @@ async function decide(
   const cluster = clusterId.toString(16).padStart(16, '0');
   const source: Source = { cluster, revision, history, store: await readStoreIdentity(client, signal) };
   const [newest, store] = [branches[0], source.store?.id];
-  if (newest === undefined) return { name: newBranchName(1, cluster), cluster, store };
+  if (newest === undefined) return { name: newBranchName(1, cluster, options.random), cluster, store };
 
   const own = await admitAsOwn(options, branches, source);
   const admission: Admission | undefined =
@@ -145,7 +147,7 @@ async function decide(
     .digest('hex')
     .slice(0, 16);
   const origin = { cluster, store, lineage: follows === undefined ? fresh : follows.origin?.lineage };
-  if (continues === undefined) return { ...origin, name: newBranchName(generation, cluster) };
+  if (continues === undefined) return { ...origin, name: newBranchName(generation, cluster, options.random) };
   return { ...origin, name: continues.branch.name, continues };
 }
 

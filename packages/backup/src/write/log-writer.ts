@@ -2,6 +2,7 @@
 // a run of small ones repeats them all, and they are removed later.
 import { ByteWriter } from '@reknit/base';
 import type { SnapshotLease } from '@reknit/etcd-snapshot';
+import type { Random } from '@reknit/runtime';
 import { fileNameOf } from '../catalogue.js';
 import type { Change } from '../follow/changes.js';
 import { type FileHeader, frame, type Repository } from '../format/framing.js';
@@ -44,6 +45,7 @@ export class LogWriter {
   storedRevision: number;
   storedUntil: number | undefined;
   readonly #repository: Repository;
+  readonly #random: Random;
   readonly #start: LogStart;
   readonly #ttls: Map<bigint, number>;
   readonly #batches: Batch[] = [];
@@ -55,7 +57,8 @@ export class LogWriter {
   #replaced: readonly string[] = [];
   #removable: readonly string[] = [];
 
-  constructor(repository: Repository, start: LogStart) {
+  constructor(repository: Repository, start: LogStart, random: Random) {
+    this.#random = random;
     this.#repository = repository;
     this.#start = start;
     this.#ttls = new Map(start.leases.map(({ id, ttl }) => [id, ttl]));
@@ -132,7 +135,7 @@ export class LogWriter {
     const endsRun = run.files.length + 1 >= RUN_FILES || run.bytes + bytes >= FILE_BYTES;
     const { branch, cluster } = this.#start;
     const header: FileHeader = { kind: 'log', cluster, branch, after: endsRun ? run.after : this.storedRevision, revision, time };
-    const name = fileNameOf(header);
+    const name = fileNameOf(header, this.#random);
     const whole = endsRun ? Buffer.concat([...run.files.map((file) => file.content), content]) : content;
     await this.#repository.storage.write(name, frame(header, chunksOf(whole), this.#repository.key), signal);
 

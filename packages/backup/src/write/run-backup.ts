@@ -5,7 +5,7 @@ import { FollowError } from '../follow/changes.js';
 import type { Keys } from '../format/framing.js';
 import { volatileMemory } from '../place.js';
 import { isRemote } from '../storage/storage.js';
-import { pause, systemClock } from '../time.js';
+import { pause } from '../time.js';
 import { BranchWriter, type WriterOptions } from './branch-writer.js';
 import { type ChosenBranch, chooseBranch } from './choose-branch.js';
 import { hasSameKey, KeyFollower } from './key-follower.js';
@@ -54,11 +54,11 @@ class BackupRun {
   #status: BackupStatus = {};
 
   constructor(given: RunBackupOptions) {
-    const { clock = systemClock, flushMs = 1000, memory = volatileMemory() } = given;
+    const { clock, flushMs = 1000, memory = volatileMemory() } = given;
     const { checkEveryMs = flushMs * FLUSHES_PER_CHECK[isRemote(given.storage) ? 's3' : 'folder'] } = given;
     const problems = new Problems(clock);
     const namesHistory = given.memory !== undefined;
-    this.#options = { ...given, clock, flushMs, checkEveryMs, memory, namesHistory, problems, deadline: this.#deadline.signal };
+    this.#options = { ...given, flushMs, checkEveryMs, memory, namesHistory, problems, deadline: this.#deadline.signal };
     this.#keys = new KeyFollower(given, given.readKeys);
   }
 

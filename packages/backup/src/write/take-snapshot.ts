@@ -2,6 +2,7 @@
 // without the member, and the revision is known before the name is chosen.
 import { tmpdir } from 'node:os';
 import { type Client, Code, EtcdError } from '@reknit/client';
+import type { Random } from '@reknit/runtime';
 import { fileNameOf, readCatalogue, type SnapshotEntry } from '../catalogue.js';
 import { BackupError, isFileFault } from '../errors.js';
 import { FollowError } from '../follow/changes.js';
@@ -10,14 +11,16 @@ import { type PlaceMemory, randomId } from '../place.js';
 import type { ScratchOptions } from '../scratch-file.js';
 import { type SpooledSnapshot, spoolSnapshot } from '../spool-snapshot.js';
 import { type Chunks, chunksOf, collect } from '../storage/storage.js';
-import { type BackupClock, systemClock } from '../time.js';
+import type { BackupClock } from '../time.js';
 import { type ChosenBranch, chooseBranch, demandUsablePlace, guardFor, nameHistory } from './choose-branch.js';
 import { demandSameStore } from './store-identity.js';
 
 export interface SourceOptions extends Repository, ScratchOptions {
   /** With users on it needs the role root. The caller closes it. */
   readonly client: Client;
-  readonly clock?: BackupClock | undefined;
+  readonly clock: BackupClock;
+  /** It makes the names and ids that keep two writers apart. Salts and keys never come from it. */
+  readonly random: Random;
   /** With it, a place that has lost its identity is refused. */
   readonly memory?: PlaceMemory | undefined;
 }
@@ -27,11 +30,7 @@ export interface TakenSnapshot extends SpooledSnapshot {
 }
 
 /** Rejects if the store is no longer the one for which the branch was chosen. */
-export async function takeSnapshot(
-  options: SourceOptions & { readonly clock: BackupClock },
-  { store }: ChosenBranch,
-  signal: AbortSignal,
-): Promise<TakenSnapshot> {
+export async function takeSnapshot(options: SourceOptions, { store }: ChosenBranch, signal: AbortSignal): Promise<TakenSnapshot> {
   let time: number | undefined;
   async function* chunks(): Chunks {
     for await (const chunk of options.client.snapshot({ signal })) {
@@ -46,7 +45,7 @@ export async function takeSnapshot(
 }
 
 export async function storeSnapshot(
-  { storage }: Repository,
+  { storage, random }: Pick<SourceOptions, 'storage' | 'random'>,
   branch: ChosenBranch,
   taken: TakenSnapshot,
   signal: AbortSignal,
@@ -60,14 +59,11 @@ export async function storeSnapshot(
     revision: content.revision,
     time,
   };
-  const name = fileNameOf(header);
+  const name = fileNameOf(header, random);
   return { ...header, name, bytes: await storage.write(name, frame(header, file.chunks(), branch.key), signal) };
 }
 
-type Complete = SourceOptions & { readonly clock: BackupClock; readonly signal: AbortSignal } & Pick<
-    BackupNowOptions,
-    'onProgress'
-  >;
+type Complete = SourceOptions & { readonly signal: AbortSignal } & Pick<BackupNowOptions, 'onProgress'>;
 
 async function addSnapshot(options: Complete, branch: ChosenBranch): Promise<SnapshotEntry> {
   const { signal } = options;
@@ -103,7 +99,7 @@ export interface BackupNowOptions extends SourceOptions {
 
 /** Stores one snapshot. A continuous backup may run at the same time. */
 export async function backupNow(given: BackupNowOptions): Promise<SnapshotEntry> {
-  const options = { ...given, clock: given.clock ?? systemClock, signal: given.signal ?? new AbortController().signal };
+  const options = { ...given, signal: given.signal ?? new AbortController().signal };
   try {
     if (options.key === undefined && options.newBranch !== true) await refuseIfEncrypted(options, options.signal);
     return await addSnapshot(options, await chooseBranch({ ...options, joinsIdleBranch: true }));
@@ -114,11 +110,11 @@ export async function backupNow(given: BackupNowOptions): Promise<SnapshotEntry>
 
 /** Tries a place before a backup is moved there: the cluster must be allowed to write to it, and a small file must come back. */
 export async function tryPlace(given: Omit<BackupNowOptions, 'scratchDirectory'>, depth: 'read' | 'write'): Promise<void> {
-  const options = { ...given, clock: given.clock ?? systemClock, signal: given.signal ?? new AbortController().signal };
+  const options = { ...given, signal: given.signal ?? new AbortController().signal };
   const { storage, signal } = options;
   await demandUsablePlace({ scratchDirectory: tmpdir(), ...options }).catch((error) => Promise.reject(explainCluster(error)));
   if (depth === 'read') return;
-  const name = `probe-${randomId()}`;
+  const name = `probe-${randomId(options.random)}`;
   await storage.write(name, chunksOf(Buffer.from(name)), signal);
   const found = await collect(storage.read(name, signal)).finally(() => storage.remove(name, signal));
   if (String(found) !== name)

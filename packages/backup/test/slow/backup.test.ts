@@ -1,10 +1,11 @@
 // The continuous backup of a real member. `Bench.restore` compares each result with the model of the load.
+
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import * as api from '@reknit/etcd-api';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { BackupError, backupNow, markVerified, prune, readCatalogue } from '../../src/index.js';
-import { systemClock } from '../../src/time.js';
 import { Bench, HOUR } from '../support/bench.js';
 import { MemoryStorage } from '../support/memory-storage.js';
 
@@ -90,7 +91,7 @@ test('a history that was compacted meanwhile begins a new branch, and the old on
 test('a restore says so when it passes over a newer branch that has lost its snapshot', async () => {
   const bench = await Bench.start();
   const { load, client, storage, scratchDirectory } = bench;
-  const old = await backupNow({ storage, client, scratchDirectory });
+  const old = await backupNow({ ...ON_NODE, storage, client, scratchDirectory });
   await client.kv.compact(await load.run(client, 10));
   const writer = await bench.begin();
   await writer.stored(await load.run(client, 10));
@@ -101,7 +102,7 @@ test('a restore says so when it passes over a newer branch that has lost its sna
   await expect(bench.restore({ ifNewerIsUnusable: 'refuse' })).rejects.toThrow(`--branch ${old.branch}`);
   for (const choice of [{ to: old.time }, { revision: old.revision }, { branch: old.branch }])
     expect((await bench.restore(choice)).warnings).toEqual([]);
-  await backupNow({ storage, client, scratchDirectory });
+  await backupNow({ ...ON_NODE, storage, client, scratchDirectory });
   expect(await bench.restore()).toMatchObject({ revision: load.revision, warnings: [] });
 });
 
@@ -123,12 +124,12 @@ test('a snapshot of a cluster that has lost its data does not enter the branch',
 test('a snapshot without the key is not stored beside an encrypted backup, unless a new branch is asked for', async () => {
   const { storage, client, scratchDirectory } = await Bench.start();
   const plain = { storage, client, scratchDirectory };
-  await backupNow({ ...plain, key: createSecretKey(randomBytes(32)) });
+  await backupNow({ ...ON_NODE, ...plain, key: createSecretKey(randomBytes(32)) });
   const stored = storage.names('');
-  await expect(backupNow(plain)).rejects.toMatchObject({ fault: 'key-missing' });
+  await expect(backupNow({ ...ON_NODE, ...plain })).rejects.toMatchObject({ fault: 'key-missing' });
   expect(storage.names('')).toEqual(stored);
-  await backupNow({ ...plain, newBranch: true });
-  await backupNow(plain);
+  await backupNow({ ...ON_NODE, ...plain, newBranch: true });
+  await backupNow({ ...ON_NODE, ...plain });
 });
 
 test('while the storage fails it is reported and retried ever more rarely, the buffer is bounded, and a compaction is survived', async () => {
@@ -137,9 +138,9 @@ test('while the storage fails it is reported and retried ever more rarely, the b
   const delays: number[] = [];
   const after = (delay: number, callback: () => void) => {
     if (delay >= 250 && delay <= 4000) delays.push(delay);
-    return systemClock.after(delay >= 250 && delay < 5000 ? 20 : delay === 15_000 ? HOUR : Math.min(delay, 5000), callback);
+    return ON_NODE.clock.after(delay >= 250 && delay < 5000 ? 20 : delay === 15_000 ? HOUR : Math.min(delay, 5000), callback);
   };
-  const writer = await bench.begin({ clock: { ...systemClock, after } });
+  const writer = await bench.begin({ clock: { ...ON_NODE.clock, after } });
   await writer.stored(await load.put(client, 'a', 'stored'));
   storage.before = () => Promise.reject(new BackupError('storage-full', 'It is full.'));
   const lost = await load.put(client, 'a', 'not yet');
@@ -162,8 +163,8 @@ test('while the storage fails it is reported and retried ever more rarely, the b
 test('the log goes on while a snapshot cannot be stored, and a hanging storage is reported and does not prevent the end', async () => {
   const bench = await Bench.start();
   const { load, client, storage } = bench;
-  const after = (delay: number, callback: () => void) => systemClock.after(delay >= 5000 ? 200 : delay, callback);
-  const writer = await bench.begin({ everyMs: 20, clock: { ...systemClock, after } });
+  const after = (delay: number, callback: () => void) => ON_NODE.clock.after(delay >= 5000 ? 200 : delay, callback);
+  const writer = await bench.begin({ everyMs: 20, clock: { ...ON_NODE.clock, after } });
   const hung = new Set<() => void>();
   onTestFinished(() => {
     for (const release of hung) release();
@@ -206,9 +207,9 @@ test('another cluster does not write into the place, unless it is declared the s
   const intruder = other.write({ storage });
   await expect.poll(() => intruder.status.problem?.fault).toBe('other-cluster');
   const now = { storage, client: other.client, scratchDirectory: other.scratchDirectory };
-  await expect(backupNow(now)).rejects.toThrow(/holds the backup of cluster .*--new-branch/);
+  await expect(backupNow({ ...ON_NODE, ...now })).rejects.toThrow(/holds the backup of cluster .*--new-branch/);
   expect(storage.files.size).toBe(files);
-  await backupNow({ ...now, newBranch: true });
+  await backupNow({ ...ON_NODE, ...now, newBranch: true });
   await intruder.stored(await other.load.put(other.client, 'a', 'other'));
   expect(await other.restore({ storage })).toMatchObject({ revision: 2, highestRevision: bench.load.revision });
 });
@@ -224,9 +225,9 @@ test('a cluster with the same id and another history is refused, whether its rev
   };
   const client = { ...twin.client, kv: { ...twin.client.kv, range } };
   for (let round = 0; round < 3; round++) {
-    await expect(backupNow({ storage: bench.storage, client, scratchDirectory: twin.scratchDirectory })).rejects.toThrow(
-      /another history/,
-    );
+    await expect(
+      backupNow({ ...ON_NODE, storage: bench.storage, client, scratchDirectory: twin.scratchDirectory }),
+    ).rejects.toThrow(/another history/);
     await twin.load.put(twin.client, 'a', 'other');
   }
 });
@@ -235,7 +236,7 @@ test('two clusters that write side by side are reported, and a restore must choo
   const bench = await Bench.start();
   const { storage } = bench;
   let ahead = 0;
-  const options = { storage, everyMs: 50, clock: { ...systemClock, wall: () => Date.now() + ahead } };
+  const options = { storage, everyMs: 50, clock: { ...ON_NODE.clock, wall: () => Date.now() + ahead } };
   const writer = await bench.begin(options);
   await writer.stored(await bench.load.put(bench.client, 'a', 'original'));
   const copy = await bench.startRestored();
@@ -260,7 +261,7 @@ test('an unusable file is named, with the revision up to which the backup can st
   const { load, client, scratchDirectory } = bench;
   const writer = await bench.begin();
   for (let round = 0; round < 3; round++) await writer.stored(await load.run(client, 8));
-  const snapshot = await backupNow({ storage: bench.storage, client, scratchDirectory });
+  const snapshot = await backupNow({ ...ON_NODE, storage: bench.storage, client, scratchDirectory });
   for (let round = 0; round < 3; round++) await writer.stored(await load.run(client, 8));
   await writer.stop();
   const logs = (await readCatalogue(bench.storage)).branches[0]!.logs.filter(({ after, revision }) => after < revision);
@@ -353,11 +354,11 @@ test('after a kill at any step of a prune the window, the newest backup and the 
   // Each round is a day. The third begins a new branch, and the first two are verified.
   for (let day = 0; day < 5; day++) {
     time += 24 * HOUR;
-    const clock = { ...systemClock, wall: () => time };
+    const clock = { ...ON_NODE.clock, wall: () => time };
     if (day === 2) await client.kv.compact(await load.run(client, 5));
     const writer = await bench.begin({ clock, everyMs: 1000 * HOUR, keepMs: 1000 * HOUR });
     await writer.stored(await load.run(client, 5));
-    await backupNow({ storage, client, scratchDirectory, clock });
+    await backupNow({ ...ON_NODE, storage, client, scratchDirectory, clock });
     await writer.stored(await load.run(client, 5));
     await writer.stop();
     const restored = await bench.restore();

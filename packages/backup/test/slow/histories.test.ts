@@ -1,9 +1,11 @@
 // Which clusters may write to a place that holds a backup, and whose files they prune.
+
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@reknit/client';
 import { describe, expect, test } from 'vitest';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { directoryStorage } from '../../../host/src/embedded/storage.js';
 import { type BackupNowOptions, backupNow, markVerified, prune, type SnapshotEntry } from '../../src/index.js';
 import { volatileMemory } from '../../src/place.js';
@@ -40,7 +42,7 @@ describe.each([
   ['without an identity', withoutIdentity],
 ])('a store %s', (_, seen) => {
   const store = (source: Bench, { storage }: Bench, options: Partial<BackupNowOptions> = {}): Promise<SnapshotEntry> =>
-    backupNow({ storage, client: seen(source.client), scratchDirectory: source.scratchDirectory, ...options });
+    backupNow({ ...ON_NODE, storage, client: seen(source.client), scratchDirectory: source.scratchDirectory, ...options });
 
   test('is refused at every revision after it restarted empty, and never prunes the real data once it is let in', async () => {
     const bench = await withOrders();
@@ -138,14 +140,14 @@ describe.each([
 
 test('a store that restarted empty is refused although the stored default has no keys either, as beside sharded keyspaces', async () => {
   const bench = await Bench.start();
-  await backupNow({ ...bench, memory: volatileMemory() });
+  await backupNow({ ...ON_NODE, ...bench, memory: volatileMemory() });
   const { client } = await bench.replace();
-  await expect(backupNow({ ...bench, client, memory: volatileMemory() })).rejects.toMatchObject(REFUSED);
+  await expect(backupNow({ ...ON_NODE, ...bench, client, memory: volatileMemory() })).rejects.toMatchObject(REFUSED);
 });
 
 test('a store without an identity goes on beside a backup that it cannot read, and does not prune that', async () => {
   const bench = await withOrders();
   const options = { ...bench, client: withoutIdentity(bench.client) };
-  for (const _ of ['lost', 'new']) await backupNow({ ...options, key: createSecretKey(randomBytes(32)) });
+  for (const _ of ['lost', 'new']) await backupNow({ ...ON_NODE, ...options, key: createSecretKey(randomBytes(32)) });
   expect(await prune({ storage: bench.storage, keepMs: 1, now: Date.now() + HOUR })).toMatchObject({ removed: [] });
 });

@@ -1,6 +1,8 @@
 // The status of a running backup agrees with what a restore returns, when the place, the key or the writers change under it.
+
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import {
   BackupError,
   backupNow,
@@ -17,7 +19,6 @@ import {
 } from '../../src/index.js';
 import { locateBranch } from '../../src/keyspaces/shard-storage.js';
 import { volatileMemory } from '../../src/place.js';
-import { systemClock } from '../../src/time.js';
 import { Bench, HOUR, type Writer } from '../support/bench.js';
 import { MemoryStorage } from '../support/memory-storage.js';
 
@@ -84,7 +85,7 @@ test('a cluster that was stopped during a trial backs up again, and a new branch
   await client.kv.compact(await load.run(client, 3));
   const next = await bench.begin({ memory });
   await refuted(next, 'competing');
-  await backupNow({ storage, client, scratchDirectory, memory, newBranch: true });
+  await backupNow({ ...ON_NODE, storage, client, scratchDirectory, memory, newBranch: true });
   await expect.poll(() => next.status.branch).toMatch(/^2-/);
   await load.run(client, 3);
   await confirmed(next);
@@ -130,7 +131,7 @@ test.each([
   await load.run(client, 3);
   const second = bench.write({ memory });
   await refuted(second, 'other-place');
-  await expect(backupNow({ storage, client, scratchDirectory, memory })).rejects.toThrow('--new-place');
+  await expect(backupNow({ ...ON_NODE, storage, client, scratchDirectory, memory })).rejects.toThrow('--new-place');
   expect(storage.files).toEqual(swapped());
   mount(original);
   for (const writer of [first, second]) await confirmed(writer);
@@ -163,7 +164,7 @@ test('a running backup goes on in an emptied place once that is declared the new
   storage.files.clear();
   await load.run(client, 3);
   await refuted(writer, 'other-place');
-  await backupNow({ storage, client, scratchDirectory, memory, newPlace: true });
+  await backupNow({ ...ON_NODE, storage, client, scratchDirectory, memory, newPlace: true });
   await load.run(client, 3);
   await confirmed(writer);
   expect([faultsOf(writer), storage.names(lost), (await bench.restore()).revision]).toEqual([[], [], load.revision]);
@@ -270,7 +271,7 @@ test.each([
   const bench = await Bench.start();
   const { storage, client, load, scratchDirectory } = bench;
   const [first, key] = [createSecretKey(SAVED[before]), createSecretKey(SAVED[after])];
-  await backupNow({ storage, client, scratchDirectory, key: first });
+  await backupNow({ ...ON_NODE, storage, client, scratchDirectory, key: first });
   const writer = await bench.begin({ key });
   await load.run(client, 3);
   await confirmed(writer);
@@ -278,7 +279,7 @@ test.each([
   expect((await bench.restore({ key })).revision).toBe(load.revision);
   await writer.stop();
   const ofNewShard = locateBranch(storage, `shard-${'0'.repeat(16)}-1-0-`).storage;
-  await backupNow({ storage: ofNewShard, client, scratchDirectory, key });
+  await backupNow({ ...ON_NODE, storage: ofNewShard, client, scratchDirectory, key });
   const files = (await storage.list()).filter(({ name }) => name.endsWith('.rkb'));
   const used = await Promise.all(files.map(async (file) => (await readKeyOfFile({ storage }, file)).fingerprint));
   expect(new Set(used)).toEqual(new Set([fingerprintOf(first)]));
@@ -312,7 +313,7 @@ test.each(['compacted', 'caught up'])(
     await first.stop();
     const after = await load.run(client, 3);
     if (how === 'compacted') await client.kv.compact(after);
-    const clock = { ...systemClock, wall: () => Date.now() + HOUR };
+    const clock = { ...ON_NODE.clock, wall: () => Date.now() + HOUR };
     const second = await bench.begin({ clock, keepMs: 2 * HOUR });
     await confirmed(second);
     const cure = new RegExp(`gap from .* --revision ${before}, .* --revision ${after}\\.`);
@@ -325,7 +326,7 @@ test.each(['compacted', 'caught up'])(
 test('a time at which the backup did not run is restored if the cluster did not change meanwhile', async () => {
   const bench = await Bench.start();
   await (await bench.begin()).stop();
-  await confirmed(await bench.begin({ clock: { ...systemClock, wall: () => Date.now() + HOUR }, keepMs: 2 * HOUR }));
+  await confirmed(await bench.begin({ clock: { ...ON_NODE.clock, wall: () => Date.now() + HOUR }, keepMs: 2 * HOUR }));
   expect((await bench.restore({ to: Date.now() + HOUR / 2 })).revision).toBe(bench.load.revision);
 });
 
@@ -335,7 +336,7 @@ test('damage before the newest snapshot is found among the files since the last 
   const writer = await bench.begin();
   for (const value of ['1', '2', '3']) await writer.stored(await load.put(client, 'a', value));
   await writer.stop();
-  await backupNow({ storage: bench.storage, client, scratchDirectory });
+  await backupNow({ ...ON_NODE, storage: bench.storage, client, scratchDirectory });
   const { snapshots, logs } = (await readCatalogue(bench.storage)).branches[0]!;
   const made = await bench.restore();
   expect(await readEarlierFiles(bench, made)).toEqual({ files: logs.length + 1, faults: [] });
@@ -352,10 +353,12 @@ test('damage before the newest snapshot is found among the files since the last 
 test('a place is tried without leaving a file, and refused if it fails or belongs to another cluster', async () => {
   const [bench, other] = [await Bench.start(), await Bench.start()];
   const { storage, client } = bench;
-  await tryPlace({ storage, client, memory: volatileMemory() }, 'write');
+  await tryPlace({ ...ON_NODE, storage, client, memory: volatileMemory() }, 'write');
   expect([storage.states.length, storage.files.size]).toEqual([2, 0]);
   await (await other.begin({ storage })).stop();
-  await expect(tryPlace({ storage, client }, 'read')).rejects.toMatchObject({ fault: 'other-cluster' });
+  await expect(tryPlace({ ...ON_NODE, storage, client }, 'read')).rejects.toMatchObject({ fault: 'other-cluster' });
   storage.before = (operation) => operation === 'write' && Promise.reject(new BackupError('storage-denied', 'It is read-only.'));
-  await expect(tryPlace({ storage, client: other.client }, 'write')).rejects.toMatchObject({ fault: 'storage-denied' });
+  await expect(tryPlace({ ...ON_NODE, storage, client: other.client }, 'write')).rejects.toMatchObject({
+    fault: 'storage-denied',
+  });
 });

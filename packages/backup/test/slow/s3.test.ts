@@ -1,14 +1,16 @@
 // The S3 client against a server that fails on request. tests/peers/backup.test.ts uses a real one.
+
 import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { expect, test } from 'vitest';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { bucketAddress, openStorage } from '../../src/storage/open-storage.js';
 import { encodeKey, encodeQuery, signedHeaders } from '../../src/storage/s3-signature.js';
 import { chunksOf, collect, type Storage } from '../../src/storage/storage.js';
-import { type BackupClock, systemClock } from '../../src/time.js';
+import type { BackupClock } from '../../src/time.js';
 import { type Fault, refusal, S3Mock } from '../support/s3-mock.js';
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden-key' };
@@ -33,7 +35,7 @@ async function bench(envFile?: string, environment: Record<string, string> = KEY
   let now = 0;
   let onSilence = (): void => undefined;
   const clock: BackupClock = {
-    wall: systemClock.wall,
+    wall: ON_NODE.clock.wall,
     now: () => now as Millis,
     after(delay, callback) {
       if (delay === SILENCE_MS) {
@@ -42,7 +44,7 @@ async function bench(envFile?: string, environment: Record<string, string> = KEY
       }
       pauses.push(delay);
       now += delay;
-      return systemClock.after(0 as Millis, () => {
+      return ON_NODE.clock.after(0 as Millis, () => {
         hooks.onPause();
         callback();
       });
@@ -52,7 +54,7 @@ async function bench(envFile?: string, environment: Record<string, string> = KEY
     now += SILENCE_MS;
     onSilence();
   };
-  const storage = await openStorage({ to: 's3://bucket', endpoint: mock.endpoint, envFile }, environment, clock);
+  const storage = await openStorage({ to: 's3://bucket', endpoint: mock.endpoint, envFile }, clock, environment);
   return { mock, storage, pauses, timeOut, hooks };
 }
 

@@ -1,4 +1,5 @@
 // A cluster in this process, a load on it, and backups that run until the test ends.
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import type { SnapshotContent } from '@reknit/etcd-snapshot';
 import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
 import { expect, onTestFinished } from 'vitest';
 import { type Keys, keysOfSnapshot, Load } from '../../../../tests/support/backup-load.js';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { freeLoopbackPorts } from '../../../cli/src/embed/free-ports.js';
 import { type EmbeddedMember, startEmbeddedMember } from '../../../host/src/embedded/start-member.js';
 import { directoryStorage, type MemberStorage, memoryStorage } from '../../../host/src/embedded/storage.js';
@@ -112,7 +114,16 @@ export class Bench {
     };
     const onStatus = (status: BackupStatus): void => void writer.reports.push((writer.status = status));
     const schedule = { everyMs: HOUR, keepMs: HOUR, flushMs: 20 };
-    const running = runBackup({ storage, client, scratchDirectory, ...schedule, signal: stop.signal, onStatus, ...options });
+    const running = runBackup({
+      ...ON_NODE,
+      storage,
+      client,
+      scratchDirectory,
+      ...schedule,
+      signal: stop.signal,
+      onStatus,
+      ...options,
+    });
     this.#writers.push(writer);
     return writer;
   }

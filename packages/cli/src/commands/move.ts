@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { type MoveError, type MoveResult, moveCluster, type SwitchRequest } from '@reknit/backup';
 import { invalidError, OperationError, systemReason } from '@reknit/operations/common';
 import { describeLeftOut, requireOnlyDefault } from '@reknit/operations/keyspaces';
-import { replaceNodeFile } from '@reknit/runtime/node';
+import { createNodeClock, replaceNodeFile } from '@reknit/runtime/node';
 import { CliError } from '../cli-error.js';
 import { EXIT } from '../exit-codes.js';
 import { connect, type Direction, type MoveFlags, namedCluster, otherSide, ownSide, withFlagNames } from '../move/flags.js';
@@ -78,6 +78,7 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
       await requireOnlyDefault(source, 'the target', 'copy their keys into default first');
     if (isNew && !directory.lock()) throw invalidError(`a move is running in ${directory.path}`, 'choose another --work-dir');
     const result = await moveCluster({
+      clock: createNodeClock(),
       replaceFile: replaceNodeFile,
       source,
       connectTarget() {

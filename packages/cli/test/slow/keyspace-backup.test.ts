@@ -1,4 +1,5 @@
 // The backup of sharded keyspaces, from a real member into a folder, and back through `reknit restore` and `reknit keyspace restore`.
+
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, createClient } from '@reknit/client';
@@ -7,6 +8,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { keysOfCluster } from '../../../../tests/support/backup-load.js';
 import { enableUsers } from '../../../../tests/support/clients.js';
 import { requireShape } from '../../../../tests/support/json-shapes.js';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { capture } from '../../../../tests/support/output.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
@@ -61,11 +63,11 @@ async function startMember(storage = memoryStorage()) {
 type Member = Awaited<ReturnType<typeof startMember>>;
 
 async function startBackup({ client, connect, memory }: Member, keepMs = 3_600_000) {
-  const [storage, ending] = [await openStorage({ to: place }), new AbortController()];
+  const [storage, ending] = [await openStorage({ to: place }, ON_NODE.clock), new AbortController()];
   const work = { storage, connectShard: connect, scratchDirectory: join(directory, 'scratch'), reserveBytes: 0 };
   const seen: ClusterBackupStatus[] = [];
   const settings = { everyMs: 3_600_000, keepMs, flushMs: 100, memory, signal: ending.signal };
-  const ended = runClusterBackup({ ...work, ...settings, client, onStatus: (status) => seen.push(status) });
+  const ended = runClusterBackup({ ...ON_NODE, ...work, ...settings, client, onStatus: (status) => seen.push(status) });
   const stop = (): Promise<void> => {
     ending.abort();
     return ended;
@@ -279,8 +281,9 @@ test('list, extract and prune cover the shards', async () => {
   await backup.stop();
   await client.keyspaces.delete('gone');
   for (const key of KEYS) await client.keyspace('orders').put(key, 'second');
-  const storage = await openStorage({ to: place });
-  await backupShardsNow({ storage, client, memory, connectShard: connect, scratchDirectory: directory, reserveBytes: 0 });
+  const storage = await openStorage({ to: place }, ON_NODE.clock);
+  const work = { ...ON_NODE, storage, client, memory, scratchDirectory: directory, reserveBytes: 0 };
+  await backupShardsNow({ ...work, connectShard: connect });
   const json = async (...words: readonly string[]) => {
     const answer = JSON.parse((await onPlace(...words, '--json')).text);
     requireShape('backup', answer);
@@ -377,7 +380,8 @@ test('one keyspace is restored beside itself, over itself once that is confirmed
 });
 
 async function storeNow({ client, connect, memory }: Member, more: object = {}): Promise<void> {
-  const work = { storage: await openStorage({ to: place }), client, memory, scratchDirectory: directory, reserveBytes: 0 };
+  const storage = await openStorage({ to: place }, ON_NODE.clock);
+  const work = { ...ON_NODE, storage, client, memory, scratchDirectory: directory, reserveBytes: 0 };
   await backupNow({ ...work, ...more });
   await backupShardsNow({ ...work, connectShard: connect, ...more });
 }

@@ -1,9 +1,11 @@
 // `reknit keyspace` and `reknit member drain` against four real members. The tests build on each other.
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { missingKeyspaces } from '@reknit/operations/keyspaces';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { capture } from '../../../../tests/support/output.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
@@ -55,7 +57,13 @@ async function backUp(): Promise<string> {
   const [to, ending, now] = [join(directory, 'backup'), new AbortController(), Date.now()];
   const connectShard = (keyspace?: string) => cluster.client({ keyspace, timeoutMs: 60_000 });
   await runClusterBackup({
-    ...{ client: connectShard(), connectShard, storage: await openStorage({ to }), scratchDirectory: join(directory, 'scratch') },
+    ...ON_NODE,
+    ...{
+      client: connectShard(),
+      connectShard,
+      storage: await openStorage({ to }, ON_NODE.clock),
+      scratchDirectory: join(directory, 'scratch'),
+    },
     ...{ reserveBytes: 0, everyMs: 3_600_000, keepMs: 3_600_000, flushMs: 100, memory: volatileMemory(), signal: ending.signal },
     onStatus: ({ storedUntil = 0 }) => storedUntil > now && ending.abort(),
   });

@@ -6,6 +6,7 @@ import { CheckedLoad } from '../load/checked-load.js';
 import { IncidentWatch } from '../load/incident-watch.js';
 import { type Killed, leaderName, processOf } from '../load/kill.js';
 import { openScratchCluster } from '../load/scratch-cluster.js';
+import { clock } from '../platform.js';
 import type { DrillFault, Victim } from './faults/drill-fault.js';
 import { findingOf } from './finding.js';
 import type { Round } from './plan.js';
@@ -49,7 +50,7 @@ export class DrillCluster {
   readonly #keyspace: Pick<KeyspaceSummary, 'name' | 'shards'> | undefined;
   #load: CheckedLoad;
   #isWhole = true;
-  #doing: Activity = { text: 'starting three nodes', since: performance.now() };
+  #doing: Activity = { text: 'starting three nodes', since: clock.now() };
 
   private constructor(cluster: SupervisedCluster, incidents: IncidentWatch, shards: number | undefined) {
     const keyspace = shards === undefined ? undefined : { name: 'drill', shards };
@@ -111,7 +112,7 @@ export class DrillCluster {
     const victim = await this.#choose(fault.subject ?? role, pick);
     this.#setActivity(`round ${number}: ${fault.kind} of ${victim.name} (${fault.description})`);
     await fault.inject(this.cluster, victim);
-    const struck: Injection = { fault, victim, at: Date.now(), moment: this.cluster.runtime.clock.now() };
+    const struck: Injection = { fault, victim, at: clock.wall(), moment: clock.now() };
     await this.#awaitEnd(fault, victim);
     const errors = await this.#revert(fault, victim);
     this.#setActivity(`round ${number}: checking what the clients saw`);
@@ -204,6 +205,6 @@ export class DrillCluster {
   }
 
   #setActivity(text: string): void {
-    this.#doing = { text, since: performance.now() };
+    this.#doing = { text, since: clock.now() };
   }
 }

@@ -1,5 +1,6 @@
 // The cluster of the drill `shard-lost`. Each round kills two of the three holders of a shard under load, recovers as the runbook
 // says, and starts them again with their old data. No agent runs, because it would bring them back at once.
+
 import { utf8Decode } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
 import type { Protocol } from '@reknit/operations/cluster';
@@ -8,6 +9,7 @@ import { type RecoveryPlan, recoverKeyspace } from '@reknit/operations/keyspaces
 import type { Prng } from '@reknit/runtime/simulated';
 import { CheckedWriter, type Members } from '../kit/index.js';
 import { planScratchMembers, serves } from '../load/scratch-cluster.js';
+import { clock } from '../platform.js';
 
 export interface LostShardRound {
   readonly victims: readonly string[];
@@ -117,9 +119,9 @@ export class LostShardDrill {
       approve = plan?.id;
       return plan?.off.join() === off.join();
     });
-    const began = performance.now();
+    const began = clock.now();
     const { plan } = await recoverKeyspace(NAME, { ...options, approve, off });
-    return { plan: plan!, recoveryMs: performance.now() - began };
+    return { plan: plan!, recoveryMs: clock.now() - began };
   }
 
   /** Returns the acknowledged writes. The work begins once every shard has taken one. */

@@ -1,5 +1,5 @@
 // Writes unique numbers to each target all the time, and notes which target acknowledges which. No number is sent twice.
-import { setTimeout as sleep } from 'node:timers/promises';
+import { clock, sleep } from '../platform.js';
 
 /** The times are those of `performance.now()`. The commit happened between them. */
 export interface Write<Target = string, Answer = unknown> {
@@ -81,7 +81,7 @@ export class CheckedWriter<Target = string, Answer = unknown> {
     for (; ; await sleep(this.#options.pauseMs)) {
       const [first] = this.writesAfter(moment, targets);
       if (first !== undefined) return first.acknowledgedAt - moment;
-      if (performance.now() > moment + withinMs) return Number.POSITIVE_INFINITY;
+      if (clock.now() > moment + withinMs) return Number.POSITIVE_INFINITY;
     }
   }
 
@@ -102,9 +102,9 @@ export class CheckedWriter<Target = string, Answer = unknown> {
     try {
       const connection = (this.#connections[client] ??= await this.#options.connect(target));
       if (this.#isStopped) return false;
-      const [id, sentAt] = [this.takeId(), performance.now()];
+      const [id, sentAt] = [this.takeId(), clock.now()];
       const answer = await connection.write(id);
-      this.writes.push({ id, target, answer, sentAt, acknowledgedAt: performance.now() });
+      this.writes.push({ id, target, answer, sentAt, acknowledgedAt: clock.now() });
       report(`acknowledges with ${answer}`);
       return true;
     } catch (error) {

@@ -1,5 +1,6 @@
 // Judges the acknowledged writes of a replicated database. The answer to a write may name the server's history (its timeline or
 // replication id). A *term* is one instance in one history, so it lasts from a promotion to the next.
+import { clock } from '../platform.js';
 import type { Write } from './checked-writer.js';
 
 export interface WriteEvidence {
@@ -73,7 +74,7 @@ export function longestPauseMs(writes: readonly Pick<Write, 'acknowledgedAt'>[],
  * @param moment a wall-clock time. The writes have another clock, so those within 2 ms of it may fall on either side.
  */
 export function objectionsToRestore(writes: readonly Write[], kept: ReadonlySet<number>, moment: number): string[] {
-  const at = performance.now() - (Date.now() - moment);
+  const at = clock.now() - (clock.wall() - moment);
   const lost = writes.filter(({ id, acknowledgedAt }) => acknowledgedAt < at - 2 && !kept.has(id));
   // The numbers rise with the time of sending, so this also finds later writes that got no answer.
   const firstLater = writes.reduce(

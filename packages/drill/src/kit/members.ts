@@ -1,10 +1,11 @@
 // Runs members of Reknit or etcd without an agent, so that only the caller kills, stops or starts them.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, closeSync, fstatSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { clock, sleep } from '../platform.js';
 import { freePortBlock } from './ports.js';
 
 /** A flag without a value is left out. */
@@ -186,8 +187,8 @@ export class Member {
 
   /** Rejects with the end of the log if the process exits without this text. */
   async logged(text: string): Promise<this> {
-    for (const end = performance.now() + WITHIN_MS; !this.output.includes(text); await sleep(LOOK_EVERY_MS))
-      if (!this.isRunning || performance.now() > end)
+    for (const end = clock.now() + WITHIN_MS; !this.output.includes(text); await sleep(LOOK_EVERY_MS))
+      if (!this.isRunning || clock.now() > end)
         throw new Error(`${this.name} ${this.isRunning ? 'runs' : 'exited'} without logging "${text}":\n${this.lastLines}`);
     return this;
   }

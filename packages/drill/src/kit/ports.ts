@@ -2,7 +2,9 @@
 // just left would otherwise be handed to whoever asks for any port, or to an outgoing connection.
 //
 // A port looks free until its server listens. So each process claims ranges of its own, by listening on their first ports.
+
 import { createServer, type Server } from 'node:net';
+import { random } from '../platform.js';
 
 const FIRST = 10_000;
 const RANGES = 80;
@@ -35,7 +37,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 }
 
 async function claimRange(): Promise<void> {
-  const start = Math.floor(Math.random() * RANGES);
+  const start = Math.floor(random.next() * RANGES);
   for (let tried = 0; tried < RANGES; tried++) {
     const port = FIRST + ((start + tried) % RANGES) * RANGE;
     const claim = await tryListen(port);

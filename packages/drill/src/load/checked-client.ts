@@ -1,10 +1,12 @@
 // One client of the checked load, over real sockets. It uses its home member, moves to the next one after a failure, and returns a
 // second later. So every member is read and written all the time, and one that comes back is checked at once.
+
 import { utf8Decode } from '@reknit/base';
 import { type Client, EtcdError } from '@reknit/client';
 import type { KeyValue } from '@reknit/etcd-api';
 import { reasonOf } from '@reknit/operations/common';
 import { ABSENT, type OperationRequest, type Outcome, type Seen, type WorkloadClient } from '@reknit/simulator';
+import { clock } from '../platform.js';
 
 /** After this a client stops waiting; the outcome of a write is then unknown. */
 const TIMEOUT_MS = 2000;
@@ -27,10 +29,10 @@ export class CheckedClient implements WorkloadClient {
   }
 
   execute(request: OperationRequest, done: (outcome: Outcome) => void): void {
-    if (this.#at !== this.#home && performance.now() - this.#awaySince > HOME_AGAIN_MS) this.#at = this.#home;
+    if (this.#at !== this.#home && clock.now() - this.#awaySince > HOME_AGAIN_MS) this.#at = this.#home;
     this.#perform(request, { endpoint: this.#endpoints[this.#at]!, timeoutMs: TIMEOUT_MS }).then(done, (error: unknown) => {
       this.#at = (this.#at + 1) % this.#endpoints.length;
-      this.#awaySince = performance.now();
+      this.#awaySince = clock.now();
       done(outcomeOf(error));
     });
   }

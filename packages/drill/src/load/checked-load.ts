@@ -16,6 +16,7 @@ import {
   type RegisterWorkload,
   registerWorkload,
 } from '@reknit/simulator';
+import { random } from '../platform.js';
 import { CheckedClient } from './checked-client.js';
 
 export type ClientFactory = (options: ClientOptions) => Client;
@@ -77,7 +78,7 @@ export class CheckedLoad {
       history: carried.history,
       valuePrefix: `g${carried.generation}c`,
       clock,
-      random: Math.random,
+      random: random.next,
       thinkTime: THINK_TIME_MS,
     });
   }

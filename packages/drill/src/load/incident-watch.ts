@@ -1,6 +1,8 @@
 // Tracks the agent's incidents through its events, and waits for their outcome.
+
 import { type EngineEvent, type Incident, isClosed, sameProcess } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { clock } from '../platform.js';
 
 const NONE: ReadonlySet<string> = new Set();
 
@@ -49,14 +51,14 @@ export class IncidentWatch {
   until(holds: () => boolean, withinMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const settle = (held: boolean): void => {
-        clearTimeout(timer);
+        timer.cancel();
         this.#waiters.delete(check);
         resolve(held);
       };
       const check = (): void => {
         if (holds()) settle(true);
       };
-      const timer = setTimeout(() => settle(holds()), withinMs);
+      const timer = clock.after(withinMs, () => settle(holds()));
       this.#waiters.add(check);
       check();
     });

@@ -31,7 +31,7 @@ export async function processOf(cluster: SupervisedCluster, name: string): Promi
 
 export function kill(cluster: SupervisedCluster, name: string, process: ProcessIdentity): Killed {
   const { clock, processes } = cluster.runtime;
-  const killed = { name, process, at: Date.now(), moment: clock.now() };
+  const killed = { name, process, at: clock.wall(), moment: clock.now() };
   if (processes.signal(process, 'SIGKILL')) return killed;
   throw new OperationError(`${name} (pid ${process.pid}) was gone before it could be killed`, `see  reknit why ${name}`);
 }

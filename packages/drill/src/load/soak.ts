@@ -13,6 +13,7 @@ import { clientUrl, isLed, peerUrl, type SupervisedCluster, secretPath } from '@
 import { formatCount, formatElapsed, OperationError, plural, poll, sleep } from '@reknit/operations/common';
 import { isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { random } from '../platform.js';
 import { CheckedLoad, describeViolations, type LoadVerdict } from './checked-load.js';
 import { IncidentWatch } from './incident-watch.js';
 import { leaderName, processOf } from './kill.js';
@@ -32,7 +33,7 @@ export interface SoakOptions {
   readonly victim?: 'any' | 'leader';
   /** How long a healed node must hold in each incident. Default 500 ms. */
   readonly soakMs?: number;
-  /** Uniform in [0, 1). Default Math.random. */
+  /** Returns a uniform number in [0, 1). The default has no seed. */
   readonly random?: () => number;
 }
 
@@ -84,7 +85,7 @@ class CheckedSoak implements Soak {
 
   private constructor(options: SoakOptions, cluster: SupervisedCluster, incidents: IncidentWatch) {
     this.#options = options;
-    this.#random = options.random ?? Math.random;
+    this.#random = options.random ?? random.next;
     this.#cluster = cluster;
     this.#incidents = incidents;
     this.#unique = new UniqueWrites(cluster.endpoints);

@@ -1,9 +1,10 @@
 // Several hosts on this machine. A host is a set of processes that can be frozen or killed at once: those of a network namespace, or
 // else those that inherit a variable. The variable needs no root, but PostgreSQL and Redis overwrite theirs with a process title.
+
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { appendFileSync, closeSync, openSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { clock, sleep } from '../platform.js';
 import type { RoutedHost, Undo } from './network.js';
 import { commandLineOf, findProcesses, killQuietly } from './processes.js';
 import { type Ended, Running } from './running.js';
@@ -35,7 +36,7 @@ export class Hosts<Name extends string = string> {
 
   /** Appends a line to harness.log, whose times are those of the other logs. */
   note(text: string): void {
-    appendFileSync(this.path('harness.log'), `${new Date().toISOString()} ${text}\n`);
+    appendFileSync(this.path('harness.log'), `${new Date(clock.wall()).toISOString()} ${text}\n`);
   }
 
   /** Starts a program in the background. Its output goes to HOST.log. */
@@ -50,7 +51,7 @@ export class Hosts<Name extends string = string> {
   async run(host: Name, words: readonly string[], withinMs: number = COMMAND_MS): Promise<Ended & { readonly code: number }> {
     const child = this.#spawn(host, words, { stdio: ['ignore', 'pipe', 'pipe'], timeout: withinMs, killSignal: 'SIGKILL' });
     const { code, output, errors } = await new Running(child).ended();
-    const line = `${new Date().toISOString()} ${host}: ${words.join(' ')}: exit code ${code}`;
+    const line = `${new Date(clock.wall()).toISOString()} ${host}: ${words.join(' ')}: exit code ${code}`;
     appendFileSync(this.path('commands.log'), `${line}\n${output}${errors}`);
     return { code: code ?? -1, output, errors };
   }

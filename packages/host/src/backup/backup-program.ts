@@ -2,8 +2,9 @@
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
-import { openStorage, systemClock } from '@reknit/backup';
+import { openStorage } from '@reknit/backup';
 import { type Client, createClient } from '@reknit/client';
+import { createNodeClock, createNodeRandom } from '@reknit/runtime/node';
 import { readSecret } from '../agent/agent-files.js';
 import type { Job, Message } from '../agent/backup/messages.js';
 import { followSecretFile } from '../secret-file.js';
@@ -22,11 +23,13 @@ const connect = ({ endpoints, tls, secret }: Job, keyspace: string): Client =>
     secret: 'file' in secret ? followSecretFile(secret.file, readSecret(secret.file)) : Buffer.from(secret.hex, 'hex'),
   });
 
+const clock = createNodeClock();
 const PLATFORM: JobPlatform = {
-  clock: systemClock,
+  clock,
+  random: createNodeRandom(),
   tell: (message: Message) =>
     new Promise((resolve) => (process.connected ? process.send?.(message, undefined, {}, () => resolve()) : resolve())),
-  openStorage: (settings) => openStorage(settings),
+  openStorage: (settings) => openStorage(settings, clock),
   connect,
   connectShard: connect,
 };

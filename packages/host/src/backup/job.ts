@@ -18,6 +18,7 @@ import {
   type VerifiedMark,
 } from '@reknit/backup';
 import type { Client } from '@reknit/client';
+import type { Random } from '@reknit/runtime';
 import type { Failure, Job, Message, Task } from '../agent/backup/messages.js';
 import { backupCredentials } from '../agent/backup/secrets.js';
 import { BackupDiffersError } from './compare.js';
@@ -26,6 +27,7 @@ import type { VerifyOptions } from './verify-backup.js';
 
 export interface JobPlatform extends Pick<VerifyOptions, 'restoreMember'> {
   readonly clock: BackupClock;
+  readonly random: Random;
   /** Sends a message to the agent. */
   readonly tell: (message: Message) => Promise<void>;
   readonly openStorage: (settings: Job['settings']) => Promise<Storage>;
@@ -35,7 +37,7 @@ export interface JobPlatform extends Pick<VerifyOptions, 'restoreMember'> {
   readonly connectShard?: (job: Job, address: string) => Client;
 }
 
-interface Work extends Repository, Pick<JobPlatform, 'clock' | 'tell' | 'restoreMember'> {
+interface Work extends Repository, Pick<JobPlatform, 'clock' | 'random' | 'tell' | 'restoreMember'> {
   readonly client: Client;
   readonly connectShard: ((address: string) => Client) | undefined;
   readonly memory: PlaceMemory;
@@ -114,14 +116,14 @@ async function verify(work: Work, { unlessAfter, snapshotFirst, acceptsLoss }: E
 
 async function perform(job: Job, platform: JobPlatform, signal: AbortSignal): Promise<void> {
   const { task, settings, scratchDirectory } = job;
-  const { clock, tell, restoreMember } = platform;
+  const { clock, random, tell, restoreMember } = platform;
   const credentials = credentialsOf(settings);
   const storage = await platform.openStorage(settings);
   const keys = await readKeyFiles(settings);
   const client = platform.connect(job, 'default');
   const memory = placeMemoryIn(platform.connect(job, '_system'), settings);
   const connectShard = platform.connectShard?.bind(undefined, job);
-  const work = { storage, ...keys, client, connectShard, memory, scratchDirectory, signal, clock, tell, restoreMember };
+  const work = { storage, ...keys, client, connectShard, memory, scratchDirectory, signal, clock, random, tell, restoreMember };
   if (task.kind === 'store') await store(work, settings, credentials);
   else await inKnownPlace(work, (known) => verify({ ...work, storage: known }, task));
 }

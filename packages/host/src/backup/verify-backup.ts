@@ -14,7 +14,6 @@ import {
   materialize,
   type Repository,
   readEarlierFiles,
-  systemClock,
 } from '@reknit/backup';
 import type { Client } from '@reknit/client';
 import { SnapshotFileError } from '@reknit/etcd-snapshot';
@@ -35,7 +34,7 @@ export interface VerifyOptions extends Repository {
   readonly acceptsLoss?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((text: string) => void) | undefined;
-  readonly clock?: BackupClock | undefined;
+  readonly clock: BackupClock;
   /** The default is a member in this process, with its data beside the file. */
   readonly restoreMember?: RestoreMember | undefined;
 }
@@ -76,7 +75,7 @@ export async function verifyBackup(options: VerifyOptions): Promise<Verification
     const { files: earlierFiles, faults } = await readEarlierFiles(options, made, options.signal);
     if (faults[0] !== undefined && options.acceptsLoss !== true) throw earlierLoss(faults[0], faults.length, made.revision);
     const verified = comparison.kind !== 'none';
-    const verifiedAt = (options.clock ?? systemClock).wall();
+    const verifiedAt = options.clock.wall();
     if (verified) await markVerified(storage, made, verifiedAt);
     return {
       branch: made.branch,

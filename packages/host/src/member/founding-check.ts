@@ -3,6 +3,7 @@
 import { openStorage, readCatalogue } from '@reknit/backup';
 import { createRedactor, type Millis, messageOf } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
+import { createNodeClock } from '@reknit/runtime/node';
 import { backupCredentials } from '../agent/backup/secrets.js';
 
 const LIST_WITHIN: Millis = 30_000;
@@ -11,7 +12,10 @@ const LIST_WITHIN: Millis = 30_000;
 export async function whyBackupForbidsFounding(backup: BackupSettings): Promise<string | undefined> {
   const anew = 'or begin anew by giving the backup an empty destination';
   try {
-    const { branches, places } = await readCatalogue(await openStorage(backup), AbortSignal.timeout(LIST_WITHIN));
+    const { branches, places } = await readCatalogue(
+      await openStorage(backup, createNodeClock()),
+      AbortSignal.timeout(LIST_WITHIN),
+    );
     if (branches.length === 0 && places.length === 0) return undefined;
     return `all members are empty, but ${backup.to} holds a backup: mount their volumes, restore it with  reknit restore --from ${backup.to} , ${anew}`;
   } catch (error) {

@@ -19,6 +19,7 @@ import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { readReknit } from '../cluster/start/settings.js';
 import { connectTo } from '../cluster/store/connections.js';
 import { invalidError, OperationError, type OperationErrorCode } from '../common/operation-error.js';
+import { clockAndRandom } from '../common/platform.js';
 
 export interface AccessFlags {
   readonly s3Endpoint?: string;
@@ -57,7 +58,7 @@ export function choosePlace(named: string | undefined, { backup, components = []
 /** Flags win over the declaration. */
 export async function openRepository(place: DeclaredPlace, flags: AccessFlags): Promise<Repository> {
   const { s3Endpoint = place.endpoint, s3Region = place.region, envFile = place.envFile, keyFile = place.keyFile } = flags;
-  const storage = await openStorage({ to: place.to, endpoint: s3Endpoint, region: s3Region, envFile });
+  const storage = await openStorage({ to: place.to, endpoint: s3Endpoint, region: s3Region, envFile }, clockAndRandom().clock);
   return { storage, ...(await readKeyFiles({ keyFile, oldKeyFiles: flags.oldKeyFile ?? place.oldKeyFiles })) };
 }
 

@@ -1,4 +1,5 @@
 // Stores, lists, verifies, prunes and extracts backups. `withBackupErrors` turns their errors into those of an operation.
+
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -23,6 +24,7 @@ import { type FoundCluster, findCluster } from '../cluster/deployment/find-clust
 import { connectTo } from '../cluster/store/connections.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
+import { clockAndRandom } from '../common/platform.js';
 import { requireOnlyDefault } from '../keyspaces/left-out.js';
 import {
   type AccessFlags,
@@ -91,7 +93,7 @@ export async function storeBackup(
   const repository = await openRepository(declared, options);
   const scratchDirectory = scratchOf(options, cluster);
   let shards = 0;
-  const work = { ...repository, client, scratchDirectory, newBranch, newPlace, onProgress };
+  const work = { ...repository, ...clockAndRandom(), client, scratchDirectory, newBranch, newPlace, onProgress };
   const store = async (memory: PlaceMemory | undefined): ReturnType<typeof backupNow> => {
     const stored = await backupNow({ ...work, memory });
     if (memory !== undefined)
@@ -197,6 +199,7 @@ export async function verifyNewest(options: BackupOptions & { readonly acceptLos
   await using live = await clusterToCompare(options, cluster, place);
   const work = {
     ...repository,
+    clock: clockAndRandom().clock,
     live,
     acceptsLoss: options.acceptLoss,
     scratchDirectory: scratchOf(options, cluster),

@@ -1,9 +1,11 @@
 // Tries a new place of the backup before `reknit apply` gives up the working one.
+
 import { BackupError, tryPlace } from '@reknit/backup';
 import { type BackupSettings, isInS3 } from '@reknit/host/agent';
 import { clusterIn } from '../cluster/deployment/find-cluster.js';
 import { connectTo } from '../cluster/store/connections.js';
 import { invalidError } from '../common/operation-error.js';
+import { clockAndRandom } from '../common/platform.js';
 import { openRepository, withPlaceMemory } from './backup-place.js';
 
 const PLACE_FIELDS = ['to', 'endpoint', 'region', 'envFile'] as const;
@@ -24,7 +26,7 @@ export async function tryBackupPlace(
   await using client = connectTo(cluster);
   try {
     const repository = await openRepository(next, {});
-    await withPlaceMemory(cluster, next, (memory) => tryPlace({ ...repository, client, memory }, depth));
+    await withPlaceMemory(cluster, next, (memory) => tryPlace({ ...repository, ...clockAndRandom(), client, memory }, depth));
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     if (error.fault !== 'cluster-away') throw invalidError('backup.to cannot be used, so nothing was changed', error.message);

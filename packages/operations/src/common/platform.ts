@@ -3,6 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { NodePlatform } from '@reknit/drivers';
 import type { Runtime } from '@reknit/runtime';
+import { createNodeClock, createNodeRandom } from '@reknit/runtime/node';
 
 export interface OperationPlatform extends Pick<Runtime, 'clock' | 'network' | 'processes'> {
   readonly random?: Runtime['random'];
@@ -15,6 +16,11 @@ let running = 0;
 
 /** Returns undefined on the real machine. */
 export const givenPlatform = (): OperationPlatform | undefined => current.getStore();
+
+export function clockAndRandom(): Pick<Runtime, 'clock' | 'random'> {
+  const { clock = createNodeClock(), random = createNodeRandom() } = givenPlatform() ?? {};
+  return { clock, random };
+}
 
 export const environment = (): NodeJS.ProcessEnv => givenPlatform()?.environment ?? process.env;
 

@@ -94,7 +94,7 @@ export class RestoredCluster {
 
   async #loseUnder(load: CheckedLoad, calmMs: Millis): Promise<{ lostAt: Millis; promisedMs: Millis }> {
     const { clock } = this.runtime;
-    const begunAt = Date.now();
+    const begunAt = clock.wall();
     load.start();
     try {
       await this.#untilBackup('a verified backup', ({ verified }) => verified !== null);
@@ -147,7 +147,7 @@ export class RestoredCluster {
     const backup = this.#backup;
     this.#watcher.onActivity('reknit restore');
     // Each earlier round has left a branch, and a restore does not choose among them by itself.
-    const [newest] = (await readCatalogue(await openStorage({ to: backup.to }))).branches;
+    const [newest] = (await readCatalogue(await openStorage({ to: backup.to }, this.runtime.clock))).branches;
     const source = ['--from', backup.to, '--key-file', backup.keyFile, ...(newest ? ['--branch', newest.name] : [])];
     const words = [MAIN, 'restore', ...source, '--data', dataDir, '--json'];
     const { stdout } = await promisify(execFile)(process.execPath, words).catch((error: Error & { stderr?: string }) => {

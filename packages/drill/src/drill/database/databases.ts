@@ -1,9 +1,11 @@
 // What differs between the databases of a drill: their programs, their declaration, and how a client writes and reads.
+
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { findPostgresBinaries, PostgresSession, RedisConnection } from '@reknit/drivers';
 import { invalidError, orElse } from '@reknit/operations/common';
+import { clock } from '../../platform.js';
 import { type DatabaseKind, type DatabaseSubject, DROPPED_TABLE } from '../subjects.js';
 
 /** One connection to one instance. It is closed after its first error. */
@@ -99,8 +101,8 @@ const redis: Database = {
   connect(port, password) {
     const connection = new RedisConnection({ address: ADDRESS, port }, () => [{ user: 'default', password }]);
     const send: RedisConnection['send'] = (command) => {
-      const late = setTimeout(() => connection.close(), ANSWER_WITHIN_MS);
-      return connection.send(command).finally(() => clearTimeout(late));
+      const late = clock.after(ANSWER_WITHIN_MS, () => connection.close());
+      return connection.send(command).finally(() => late.cancel());
     };
     return Promise.resolve({
       prepare: () => Promise.resolve(),

@@ -1,5 +1,6 @@
 // The cluster of the drills `postgres`, `redis` and `dropped-table`. Each round strikes the database under checked writes, and waits
 // until it could fail over again.
+
 import type { Millis } from '@reknit/base';
 import { childrenOf } from '@reknit/drivers';
 import {
@@ -18,6 +19,7 @@ import { CheckedWriter, objectionsToRestore } from '../../kit/index.js';
 import { IncidentWatch } from '../../load/incident-watch.js';
 import { kill, processOf } from '../../load/kill.js';
 import { openScratchCluster } from '../../load/scratch-cluster.js';
+import { clock } from '../../platform.js';
 import type { Watcher } from '../all-disks-lost/restored-cluster.js';
 import type { DatabaseSubject } from '../subjects.js';
 import { DATABASES, type Database, type DatabaseClient } from './databases.js';
@@ -118,7 +120,7 @@ export class DrilledDatabase {
     const writeOn = (): Promise<number> =>
       sleep(calmMs)
         .then(() => this.#untilWritten(writer))
-        .then(Date.now);
+        .then(clock.wall);
     let moment: number;
     try {
       moment = await writeOn();
@@ -180,7 +182,7 @@ export class DrilledDatabase {
   }
 
   async #untilWritten(writer: CheckedWriter): Promise<void> {
-    const since = performance.now();
+    const since = clock.now();
     await this.#until('acknowledged write', () => writer.writesAfter(since).length > 0);
   }
 

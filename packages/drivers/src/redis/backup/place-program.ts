@@ -15,6 +15,7 @@ import {
   readKeyFiles,
   writeDump,
 } from '@reknit/backup/files';
+import { createNodeClock } from '@reknit/runtime/node';
 import { sizeText, spaceAt } from '../../files/disk.js';
 import { guardedFs as fs } from '../../files/guarded-fs.js';
 import { reserveOf, shortage } from '../../kinds/scratch-disk.js';
@@ -96,7 +97,7 @@ async function change(repository: Repository, listing: DumpListing, task: Extrac
 
 async function run({ task, settings }: PlaceJob): Promise<PlaceMessage> {
   try {
-    const repository = { storage: await openStorage(settings), ...(await readKeyFiles(settings)) };
+    const repository = { storage: await openStorage(settings, createNodeClock()), ...(await readKeyFiles(settings)) };
     if (task.kind === 'list-folders') {
       const folders = (await repository.storage.list(signal)).map(({ name }) => name.split('/', 1)[0]!);
       return { kind: 'done', listing: { place: undefined, origin: undefined, dumps: [], parts: [], folders } };

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { backupNow, openStorage, readCatalogue } from '@reknit/backup';
 import { type Client, createClient } from '@reknit/client';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { ON_NODE } from '../../../../../tests/support/on-node.js';
 import { freePorts } from '../../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../../tests/support/scratch.js';
 import { type VerifyOptions, verifyBackup } from '../../../src/backup/index.js';
@@ -37,9 +38,9 @@ const marks = async () => (await readCatalogue(options.storage)).branches[0]?.ma
 beforeEach(async () => {
   directory = scratchDirectory();
   peer = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const storage = await openStorage({ to: join(directory, 'backup') });
+  const storage = await openStorage({ to: join(directory, 'backup') }, ON_NODE.clock);
   const live = await clusterWith(WRITES);
-  options = { storage, live, scratchDirectory: join(directory, 'scratch'), reserveBytes: 0 };
+  options = { ...ON_NODE, storage, live, scratchDirectory: join(directory, 'scratch'), reserveBytes: 0 };
   await backupNow({ ...options, client: live });
 });
 afterEach(async () => {
