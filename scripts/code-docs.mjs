@@ -47,7 +47,7 @@ Alertmanager gets it as the label \`code\`, for a matcher such as \`code=~"cause
 A code whose text is only \`{reason}\` classifies what its value says. The codes of one root cause share its \`name\`, such as \`disk-full\`.
 
 Values are redacted like texts. They are absent if the text was cut, and from a channel with \`quotes: false\`.
-There is no code in what version 0.4.0 or older has written, or in the cause that a custom driver reports.
+There is no code in most of what version 0.4.0 or older has written, or in the cause that a custom driver reports.
 
 With \`REKNIT_ERRORS=json\`, a command that is refused or gives up ends its standard error with a line such as \`{"error":"…","code":"command.no-fleet"}\`.
 A command may word a refusal in its own way. One without a code of its own, which a later version may give it, has \`command.failed\`, \`command.invalid\` or \`command.unreachable\`. A mistake in the command's usage is still reported as text, and so is a failed start of \`reknit node\`.

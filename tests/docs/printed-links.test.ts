@@ -29,7 +29,7 @@ const pageOf = (link: string): string => link.replace(/#.*/, '');
 if (process.env.UPDATE_GOLDEN === '1') writeFileSync(GOLDEN, `${JSON.stringify(linksPrintedBy(LAST_RELEASE), undefined, 2)}\n`);
 const released: readonly string[] = JSON.parse(readFileSync(GOLDEN, 'utf8'));
 
-test('every page that the last release names exists (else: leave a pointer like docs/codes.md)', () => {
+test('every page that the last release names exists (else: leave a pointer like docs/reference/older-versions.md)', () => {
   expect(deadOf(released)).toEqual([]);
 });
 

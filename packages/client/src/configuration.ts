@@ -48,7 +48,7 @@ export interface ClusterConfiguration {
     readonly leader?: string;
     readonly voters: readonly string[];
   }[];
-  /** The level of the formats and features that the cluster uses. Older members do not report it. */
+  /** The level of the formats and features that the cluster uses. It is absent until the cluster has one. */
   readonly level?: number;
   /** It is present while a member or agent supports a higher level than the cluster uses. */
   readonly upgrade?: UpgradeUnderWay;
@@ -65,7 +65,7 @@ export type ConfigurationChange =
   | { readonly kind: 'add'; readonly peerUrls: readonly string[]; readonly learner?: boolean }
   | { readonly kind: 'promote' | 'remove'; readonly member: string }
   /**
-   * Also announces a successor at the same address; versions up to 0.4.0 only remove. `if-vouched` first needs a read from a majority of
+   * Also announces a successor at the same address. `if-vouched` first needs a read from a majority of
    * each keyspace and shard that the member holds.
    */
   | { readonly kind: 'remove'; readonly member: string; readonly renew: 'if-vouched' | 'always' }

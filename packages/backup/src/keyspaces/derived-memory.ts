@@ -17,7 +17,7 @@ export async function derivedMemory(options: BackupNowOptions): Promise<PlaceMem
   const store = await readStoreIdentity(client, signal);
   if (store === undefined && keyspaces.length === 0) return undefined;
   if (store === undefined)
-    throw new BackupError('bad-setting', 'These members run a version that cannot back up keyspaces on demand. Upgrade them.');
+    throw new BackupError('bad-setting', 'The members do not name their store, so its keyspaces cannot be backed up on demand.');
   const catalogue = await readCatalogue({ list: async () => files }, signal);
   const own = catalogue.branches.find(({ origin, history }) => origin?.store === store.id && history !== undefined);
   const memory = volatileMemory();

@@ -34,7 +34,7 @@ const FLUSHES_PER_LISTING = { folder: 2, s3: 7 };
 const QUICK_ROUNDS_MAX = 20;
 const PRUNE_EVERY_MS_MAX = 3_600_000;
 
-/** etcd and older members have no keyspaces. */
+/** etcd has no keyspaces. */
 export const listKeyspaces = (client: Client, signal?: AbortSignal): Promise<readonly KeyspaceSummary[]> =>
   client.keyspaces.list({ signal }).catch((error: unknown) => {
     if (error instanceof EtcdError && error.code === Code.unimplemented) return [];

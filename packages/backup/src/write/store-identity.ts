@@ -12,7 +12,7 @@ export interface StoreIdentity {
 
 const IDENTIFY = { path: '/reknit.v1.History/Identify', effect: 'read' } as const;
 
-/** Returns undefined for etcd and for older members. */
+/** Returns undefined for etcd. */
 export async function readStoreIdentity(client: Client, signal: AbortSignal): Promise<StoreIdentity | undefined> {
   const answer = await client.call(IDENTIFY, new Uint8Array(), { signal }).catch(ignoreUnimplemented);
   return answer && JSON.parse(utf8Decode(answer));

@@ -102,7 +102,7 @@ const KEYSPACE = v.variant('command', [
 const VERDICTS = ['equal', 'different', 'incomplete'] as const;
 const SCRUB = {
   endpoint: text(),
-  state: oneOf(['whole', 'damaged', 'unanswered', 'unsupported'], 'unsupported: etcd, or an older version'),
+  state: oneOf(['whole', 'damaged', 'unanswered', 'unsupported'], 'unsupported: etcd'),
   damaged: texts(),
 };
 

@@ -4,7 +4,7 @@ import type { Field } from '../yaml/reader.js';
 import { textOf } from './scalars.js';
 import { refine } from './schema.js';
 
-/** It stands where a program would. An older agent finds no such program, and quotes the name as it refuses the change. */
+/** It stands where a program would. Agents compare declarations as texts, so it stays as 0.7.0 has written it. */
 const NO_PROGRAM = '(a unit or a container needs a newer Reknit on this host)';
 /** The owner keeps the output, so Reknit needs only a copy of its end. */
 const COPY_OF_OUTPUT = { maxSize: '1MiB', keep: 1 };

@@ -40,7 +40,7 @@ export function createShardedStore(
   };
 }
 
-/** etcd and older members do not have the service, and a keyspace may be deleted between two calls. */
+/** etcd does not have the service, and a keyspace may be deleted between two calls. */
 export async function readShardLayout({ keyspaces, cluster }: Client, options: CallOptions): Promise<ShardLayout> {
   const overview = await keyspaces.overview(options).catch(ignoring(Code.unimplemented));
   if (overview === undefined || overview.keyspaces.length === 0) return { ...NO_KEYSPACES, held: overview?.held ?? false };

@@ -162,7 +162,7 @@ function whyNoRestart({ start }: Situation, { files, facts }: InspectedMachine):
   if (!start) return 'its change needs a restart; leave --no-start out';
   const unit = Buffer.from(files.find(({ path }) => path === 'reknit.service')!.content);
   if (unit.includes('ExecStopPost=') || !/\blimits"?:/.test(facts.yaml ?? '')) return undefined;
-  return 'its unit cannot restart beside programs with limits; renew the units as docs/reference/older-versions.md says';
+  return 'its unit cannot restart beside programs with limits; renew the units as CHANGELOG.md says under 0.2.0';
 }
 
 function whyNotThisVersion({ release }: Situation, { facts: { builds, hasMemberData } }: InspectedMachine): string | undefined {

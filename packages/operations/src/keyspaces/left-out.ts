@@ -5,7 +5,7 @@ import { warnings } from '../common/progress.js';
 
 const TIMEOUT_MS = 3000;
 
-/** Returns undefined if the cluster has no sharded keyspace or does not say, as etcd and older members do not. */
+/** Returns undefined if the cluster has no sharded keyspace or does not say, as etcd does not. */
 export async function describeLeftOut({ keyspaces }: Client, copy: string): Promise<string | undefined> {
   const all = await keyspaces.list({ timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
     if (error instanceof EtcdError) return [];

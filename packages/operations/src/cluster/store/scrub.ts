@@ -8,7 +8,7 @@ const SCRUB_TIMEOUT_MS = 1_800_000;
 
 export interface MemberScrub {
   readonly endpoint: string;
-  /** The state is `unsupported` for etcd and for older versions. */
+  /** The state is `unsupported` for etcd. */
   readonly state: 'whole' | 'damaged' | 'unanswered' | 'unsupported';
   readonly damaged: readonly string[];
 }
