@@ -7,7 +7,6 @@ import { type CallContext, type Method, Status, type StreamReply } from '../src/
 import {
   bidirectional,
   clientStream,
-  deferred,
   echo,
   failureOf,
   type Harness,
@@ -245,8 +244,8 @@ test('a client stream is a bidirectional call with one response', async () => {
 });
 
 test('a cancelled call tells the service once, and its reply is dropped', async () => {
-  const cancelled = deferred<{ context: CallContext; reply: StreamReply }>();
-  const began = deferred<void>();
+  const cancelled = Promise.withResolvers<{ context: CallContext; reply: StreamReply }>();
+  const began = Promise.withResolvers<void>();
   let times = 0;
   const client = await start({
     kind: 'server-stream',
@@ -278,8 +277,8 @@ test('a cancelled call tells the service once, and its reply is dropped', async 
 test('a lost connection cancels all of its calls and no others', async () => {
   const cancelled: string[] = [];
   const replies: (() => void)[] = [];
-  const allBegan = deferred<void>();
-  const tenGone = deferred<void>();
+  const allBegan = Promise.withResolvers<void>();
+  const tenGone = Promise.withResolvers<void>();
   const client = await start({
     kind: 'unary',
     handle: (request, context, reply) => {

@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type CallContext, Deadlines, type Method, TICK_MS, Ticker } from '../src/index.js';
 import { BLOCK, field, GREETING, headers, PATH } from './framed-peer.js';
-import { deferred, serve } from './support.js';
+import { serve } from './support.js';
 
 const COMPLETE = [...field(':authority', 'test'), ...BLOCK];
 
@@ -76,7 +76,7 @@ test('a call that is read after a stall of the loop has all of its time', async 
   const real = performance.now.bind(performance);
   let stalled = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => real() + stalled);
-  const outcome = deferred<boolean>();
+  const outcome = Promise.withResolvers<boolean>();
   const contexts: CallContext[] = [];
   // A bidirectional handler runs as soon as the headers of its call are read, before those of the next call.
   const method: Method = {

@@ -15,7 +15,7 @@ import { Gateway } from '../src/gateway/gateway.js';
 import { type CallContext, type JsonMethod, type Method, Status } from '../src/index.js';
 import { MethodTable } from '../src/method-table.js';
 import { RequestBudget } from '../src/request-budget.js';
-import { deferred, echo, type Harness, serve } from './support.js';
+import { echo, type Harness, serve } from './support.js';
 
 const PATH = '/test.Service/Call';
 const PART_BYTES = 64 * 1024;
@@ -159,7 +159,11 @@ describe.each([
 
   test('a service waits for a slow client, goes on when it reads, and is cancelled when it leaves', async () => {
     const message = Buffer.alloc(100_000, '1');
-    const [full, drained, cancelled] = [deferred<void>(), deferred<void>(), deferred<void>()];
+    const [full, drained, cancelled] = [
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+    ];
     const { address, server } = await gatewayTo({
       kind: 'server-stream',
       handle: (_request, context, reply) => {

@@ -6,7 +6,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import type { HttpRequest, Method, UnaryReply } from '../src/index.js';
 import { createFramedServer } from '../src/node/index.js';
-import { deferred, echo, failureOf, type Harness, NOT_FOUND, newClient, serve, unary } from './support.js';
+import { echo, failureOf, type Harness, NOT_FOUND, newClient, serve, unary } from './support.js';
 
 const PATH = '/test.Service/Call';
 
@@ -119,7 +119,7 @@ test('localhost is bound on both loopback addresses', async () => {
 });
 
 test('closing lets an open call finish within the grace, and takes no new connection', async () => {
-  const began = deferred<UnaryReply>();
+  const began = Promise.withResolvers<UnaryReply>();
   const slow: Method = { kind: 'unary', handle: (_request, _context, reply) => began.resolve(reply) };
   const own = await serve({ [PATH]: slow });
   const call = unary(own.client, PATH, '');
@@ -136,8 +136,8 @@ test('closing lets an open call finish within the grace, and takes no new connec
 });
 
 test('closing ends what is still open after the grace', async () => {
-  const cancelled = deferred<void>();
-  const began = deferred<void>();
+  const cancelled = Promise.withResolvers<void>();
+  const began = Promise.withResolvers<void>();
   const own = await serve({
     [PATH]: {
       kind: 'unary',

@@ -7,19 +7,6 @@ import { HandlerExchange, type HandlerOptions } from '../src/http-exchange.js';
 import type { HttpHandler, Method, Services } from '../src/index.js';
 import { type BoundGrpcServer, createFramedServer, type FramedServerOptions } from '../src/node/index.js';
 
-export interface Deferred<T> {
-  readonly promise: Promise<T>;
-  resolve(value: T): void;
-}
-
-export function deferred<T>(): Deferred<T> {
-  let resolve: (value: T) => void = () => undefined;
-  const promise = new Promise<T>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve: (value) => resolve(value) };
-}
-
 const RECEIVE_BYTES_MAX = 16 * 1024 * 1024;
 
 export const NOT_FOUND: HttpHandler = (_request, respond) => respond({ status: 404, headers: {}, body: 'nothing here' });

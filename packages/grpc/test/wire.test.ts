@@ -2,7 +2,7 @@
 import { connect } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';
 import { type Method, Status } from '../src/index.js';
-import { deferred, echo, type Harness, prefixed, rawCall, rawCallOn, serve } from './support.js';
+import { echo, type Harness, prefixed, rawCall, rawCallOn, serve } from './support.js';
 
 const PATH = '/test.Service/Call';
 const hanging: Method = { kind: 'unary', handle: () => undefined };
@@ -97,7 +97,7 @@ test('content types with a suffix or a parameter are gRPC', async () => {
 });
 
 test('the server itself answers a call whose deadline has passed, and tells the service', async () => {
-  const cancelled = deferred<number | undefined>();
+  const cancelled = Promise.withResolvers<number | undefined>();
   const address = await start({
     kind: 'unary',
     handle: (_request, context) => context.onCancel(() => cancelled.resolve(context.timeout)),
@@ -134,8 +134,8 @@ test('a deadline that a reply has met no longer counts', async () => {
 });
 
 test('a reset stream cancels its call only', async () => {
-  const cancelled = deferred<void>();
-  const began = deferred<void>();
+  const cancelled = Promise.withResolvers<void>();
+  const began = Promise.withResolvers<void>();
   const address = await start({
     kind: 'unary',
     handle: (request, context, reply) => {

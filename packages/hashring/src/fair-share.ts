@@ -21,12 +21,7 @@ export function fairShares(topology: Topology, { replicas }: ReplicaPolicy): rea
 }
 
 function zonesOf(topology: Topology): readonly (readonly HashNode[])[] {
-  const zones = new Map<number, HashNode[]>();
-  for (const node of topology.nodes) {
-    const domain = topology.domainOf(node.id);
-    zones.set(domain, [...(zones.get(domain) ?? []), node]);
-  }
-  return [...zones.values()];
+  return [...Map.groupBy(topology.nodes, ({ id }) => topology.domainOf(id)).values()];
 }
 
 /** Replicas of a key go to zones in rounds, one to each zone that still has a free node. The last round is shared by weight. */

@@ -77,8 +77,7 @@ export class Topology {
    * @param replicas the final number of replicas. The missing ones go to the emptiest domains.
    */
   crowdedOf(placed: readonly string[], replicas: number): readonly string[] {
-    const held = new Map<number, string[]>();
-    for (const id of placed) held.set(this.domainOf(id), [...(held.get(this.domainOf(id)) ?? []), id]);
+    const held = Map.groupBy(placed, (id) => this.domainOf(id));
     if (held.size === placed.length) return [];
     const counts = new Map(Array.from(this.#sizes.keys(), (domain) => [domain, held.get(domain)?.length ?? 0]));
     for (let missing = replicas - placed.length; missing > 0; missing--) this.#addToEmptiest(counts);

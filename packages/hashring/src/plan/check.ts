@@ -17,7 +17,10 @@ interface Members {
  * 'other-plan' where an action does not fit the placement
  */
 export function requireQuorums({ steps, dead }: Pick<MovementPlan, 'steps' | 'dead'>, from: Placement): void {
-  const actions = groupByKey(steps.flatMap((step) => step.actions));
+  const actions = Map.groupBy(
+    steps.flatMap((step) => step.actions),
+    ({ key }) => key,
+  );
   for (const [key, ids] of from.keys) {
     const members: Members = { voters: new Set(ids), learners: new Set() };
     const due = actions.get(key) ?? [];
@@ -27,16 +30,6 @@ export function requireQuorums({ steps, dead }: Pick<MovementPlan, 'steps' | 'de
       requireQuorum(key, members, dead);
     }
   }
-}
-
-function groupByKey(actions: readonly PlanAction[]): ReadonlyMap<string, readonly PlanAction[]> {
-  const groups = new Map<string, PlanAction[]>();
-  for (const action of actions) {
-    const group = groups.get(action.key);
-    if (group === undefined) groups.set(action.key, [action]);
-    else group.push(action);
-  }
-  return groups;
 }
 
 export function applyAction({ voters, learners }: Members, { kind, key, node }: PlanAction): void {

@@ -18,14 +18,6 @@ export type KnownState = Exclude<Seen, { readonly kind: 'unobserved' }>;
 /** Keys that are not in the map are absent. */
 export type InitialStates = ReadonlyMap<string, KnownState>;
 
-export function groupByKey<Keyed extends { readonly key: string }>(
+export const groupByKey = <Keyed extends { readonly key: string }>(
   operations: readonly Keyed[],
-): ReadonlyMap<string, readonly Keyed[]> {
-  const groups = new Map<string, Keyed[]>();
-  for (const operation of operations) {
-    const group = groups.get(operation.key);
-    if (group === undefined) groups.set(operation.key, [operation]);
-    else group.push(operation);
-  }
-  return groups;
-}
+): ReadonlyMap<string, readonly Keyed[]> => Map.groupBy(operations, ({ key }) => key);

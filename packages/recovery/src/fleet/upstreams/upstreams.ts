@@ -217,8 +217,7 @@ export class Upstreams {
 
   #updateFiles(files: readonly UpstreamFile[]): void {
     const { runtime, driver } = this.#context;
-    const byProxy = new Map<string, readonly UpstreamFile[]>();
-    for (const file of files) byProxy.set(proxyKeyOf(file), [...(byProxy.get(proxyKeyOf(file)) ?? []), file]);
+    const byProxy = Map.groupBy(files, proxyKeyOf);
     for (const key of this.#proxies.keys()) if (!byProxy.has(key)) this.#proxies.delete(key);
     for (const [key, own] of byProxy) {
       const reload = (): Promise<string | undefined> => this.#context.reload(own[0]!);
