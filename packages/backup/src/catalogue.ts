@@ -142,8 +142,7 @@ export async function readCatalogue(storage: Pick<Storage, 'list'>, signal?: Abo
     if (Number.isNaN(time)) strangers.push(file.name);
     else if (part !== undefined) unfinished.push({ ...file, time });
     else {
-      const files = byBranch.get(branch) ?? { snapshots: [], logs: [], marks: [] };
-      byBranch.set(branch, files);
+      const files = byBranch.getOrInsertComputed(branch, () => ({ snapshots: [], logs: [], marks: [] }));
       const common = { ...file, branch, revision: Number(last), time };
       if (kind === 'verified') files.marks.push({ ...common, snapshotRevision: Number(first), snapshotTime: timeOf(of) });
       else if (kind === 'log') files.logs.push({ ...common, cluster, kind, after: Number(first) });

@@ -9,11 +9,11 @@ const LISTENER = /^ *\d+: \w+:(\w+) \S+ 0A(?: +\S+){5} +(\d+)/gm;
 
 /** Returns the inodes of the listening TCP sockets of each port, at any address. */
 export function listeningPorts(): ReadonlyMap<number, readonly string[]> {
-  const ports = new Map<number, readonly string[]>();
+  const ports = new Map<number, string[]>();
   for (const table of ['/proc/self/net/tcp', '/proc/self/net/tcp6'])
     for (const [, hex, inode] of (attempt(() => readFileSync(table, 'latin1')) ?? '').matchAll(LISTENER)) {
       const port = Number.parseInt(hex!, 16);
-      ports.set(port, [...(ports.get(port) ?? []), inode!]);
+      ports.getOrInsert(port, []).push(inode!);
     }
   return ports;
 }

@@ -132,13 +132,11 @@ async function write(
 async function syncFolder(path: string): Promise<void> {
   // Windows cannot sync a directory.
   if (process.platform === 'win32') return;
-  const folder = await open(path, 'r');
+  await using folder = await open(path, 'r');
   try {
     await folder.sync();
   } catch (error) {
     if (!CANNOT_SYNC_FOLDERS.includes(codeOf(error) ?? '')) throw error;
-  } finally {
-    await folder.close();
   }
 }
 

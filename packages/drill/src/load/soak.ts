@@ -142,7 +142,7 @@ class CheckedSoak implements Soak {
     const victim = await this.#victim();
     const report = await this.#strikeOne(fault, victim);
     if (victim !== leader) return report;
-    if (report.served !== undefined) this.#served.set(fault, [...(this.#served.get(fault) ?? []), report.served]);
+    if (report.served !== undefined) this.#served.getOrInsert(fault, []).push(report.served);
     return { ...report, line: `${report.line} (leads)` };
   }
 

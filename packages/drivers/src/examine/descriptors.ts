@@ -81,9 +81,7 @@ export function readSockets(pid?: number): Promise<readonly TcpSocket[]> {
     ...(await readTable(`${net}/tcp`)),
     ...(await readTable(`${net}/tcp6`)),
   ];
-  const reading = readings.get(net) ?? read().finally(() => readings.delete(net));
-  readings.set(net, reading);
-  return reading;
+  return readings.getOrInsertComputed(net, () => read().finally(() => readings.delete(net)));
 }
 
 /** The kernel gives one page for each call. A busy agent would not finish in time if each of them took a turn of its own. */

@@ -275,9 +275,10 @@ export class Examiner {
   }
 
   #recorderOf(subject: string): Recorder {
-    const recorder = this.#recorders.get(subject) ?? new Recorder(this.#viewOf(subject), this.#options.instruments, this.#stamp);
-    this.#recorders.set(subject, recorder);
-    return recorder;
+    return this.#recorders.getOrInsertComputed(
+      subject,
+      () => new Recorder(this.#viewOf(subject), this.#options.instruments, this.#stamp),
+    );
   }
 
   #viewOf(subject: string): SubjectView {

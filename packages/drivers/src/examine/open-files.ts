@@ -52,8 +52,7 @@ export async function readOpenFiles({ pids, declared, logFile }: FileOwner): Pro
   const counts = (pid: number, path: string): boolean => !outputs.has(path) && holdsData(path, directories.get(pid)!, declared);
   // A container has mounts of its own.
   const isLocal = (pid: number, path: string): boolean => {
-    if (!mounts.has(pid)) mounts.set(pid, readMounts(pid));
-    return !SHARED_TYPE.test(mountOf(path, mounts.get(pid)!).type ?? '');
+    return !SHARED_TYPE.test(mountOf(path, mounts.getOrInsertComputed(pid, readMounts)).type ?? '');
   };
   const paths = descriptors
     .filter((each) => counts(each.pid, each.target) && isWritable(each) && isLocal(each.pid, each.target) && isRegular(each))

@@ -18,8 +18,7 @@ function answerTo(task: Exclude<Task, { readonly kind: 'close' }>): Answer {
 }
 
 function readLog({ log, path, from, pattern, lineCharactersMax }: LogTask): LogMatching {
-  const tail = tails.get(log) ?? createLogTail(path, from);
-  tails.set(log, tail);
+  const tail = tails.getOrInsertComputed(log, () => createLogTail(path, from));
   const { lines, position, skippedBytes } = tail.read();
   const judged = lines.map((line) => line.slice(0, lineCharactersMax));
   return { ...matchAll(pattern, judged), position, skippedBytes };

@@ -12,8 +12,7 @@ export async function askKind({ call, target }: Extract<ProbeSpec, { kind: 'driv
   const { driver } = target;
   const builtIn = ownValue(KINDS, driver);
   if (builtIn !== undefined) return await callKind(builtIn, { call, target, timeoutMs });
-  const module = modules.get(driver) ?? new ModuleProcess(driver);
-  modules.set(driver, module);
+  const module = modules.getOrInsertComputed(driver, () => new ModuleProcess(driver));
   // `spawn` throws if the machine has no memory left.
   return await module.call({ call, target, timeoutMs }).catch((error: Error) => skipped(error.message));
 }

@@ -73,8 +73,9 @@ export class ClusterFacts {
     if (now < this.#pollAt) return;
     this.#pollAt = now + POLL_EVERY_MS;
     for (const { name, clientUrl } of this.#members) {
-      const connection = this.#connections.get(clientUrl) ?? this.#line(`${clientUrl}/reknit/replicas?shards=true`);
-      this.#connections.set(clientUrl, connection);
+      const connection = this.#connections.getOrInsertComputed(clientUrl, () =>
+        this.#line(`${clientUrl}/reknit/replicas?shards=true`),
+      );
       void connection.get(ANSWER_WITHIN_MS).then((outcome) => {
         const replicas = outcome.kind === 'answered' ? parseAs(REPLICAS, outcome.body) : undefined;
         if (replicas !== undefined) this.#replicas.note(name, replicas, this.#clock.now());

@@ -39,8 +39,7 @@ export class Removals {
     const { clock, disk } = this.#options.runtime;
     const reason = readRemoval(disk, node.dataDir);
     if (reason === undefined) return void this.#removals.delete(node.name);
-    const removal = this.#removals.get(node.name) ?? { askAt: clock.now() };
-    this.#removals.set(node.name, removal);
+    const removal = this.#removals.getOrInsertComputed(node.name, () => ({ askAt: clock.now() }));
     if (removal.isOutdated === true || removal.isHalfRebuilt === true) return undefined;
     if (clock.now() >= removal.askAt) {
       removal.askAt = clock.now() + ASK_EVERY_MS;

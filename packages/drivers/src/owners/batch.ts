@@ -15,8 +15,7 @@ export function batched<Answer>(
   };
   return async (name) => {
     open ??= begin();
-    const place = open.places.get(name) ?? open.places.size;
-    open.places.set(name, place);
+    const place = open.places.getOrInsert(name, open.places.size);
     return (await open.answers)[place]!;
   };
 }

@@ -58,8 +58,7 @@ export class Followers {
   add(name: string, follower: ServiceFollower): () => void {
     const entry: Entry = { follower, followedAt: Date.now() };
     if (follower.after !== undefined && follower.onOutput !== undefined) entry.waiting = [];
-    const entries = this.#entries.get(name) ?? new Set();
-    this.#entries.set(name, entries.add(entry));
+    const entries = this.#entries.getOrInsert(name, new Set()).add(entry);
     this.#options.onDemand();
     this.refresh([name]);
     return () => {

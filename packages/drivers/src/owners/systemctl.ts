@@ -82,7 +82,7 @@ export async function show(
 
 export function parseBlock(block: string): Properties {
   const properties = new Map<string, string[]>();
-  for (const [, key, value] of block.matchAll(/^(\w+)=(.*)$/gm)) properties.set(key!, [...(properties.get(key!) ?? []), value!]);
+  for (const [, key, value] of block.matchAll(/^(\w+)=(.*)$/gm)) properties.getOrInsert(key!, []).push(value!);
   return properties;
 }
 

@@ -82,8 +82,6 @@ export class FormerSecrets {
   }
 
   #keptOf(subject: string): KeptSecrets {
-    const kept = this.#kept.get(subject) ?? new KeptSecrets(join(this.#sources.directory, `${subject}.log`));
-    this.#kept.set(subject, kept);
-    return kept;
+    return this.#kept.getOrInsertComputed(subject, () => new KeptSecrets(join(this.#sources.directory, `${subject}.log`)));
   }
 }

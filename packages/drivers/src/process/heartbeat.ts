@@ -67,8 +67,7 @@ export class Heartbeat {
   /** No earlier good answer counts. The probe of a database is never paced, because a failover may be waiting for it. */
   async askAnew(subject: string, { probe, everyMs, timeoutMs }: PacedProbe): Promise<ProbeAnswer> {
     if (probe.kind === 'driver') return await this.#instruments.ask(probe, timeoutMs);
-    const backOff = this.#backOffs.get(subject) ?? new ProbeBackOff(this.#clock);
-    this.#backOffs.set(subject, backOff);
+    const backOff = this.#backOffs.getOrInsertComputed(subject, () => new ProbeBackOff(this.#clock));
     const recent = backOff.recent(everyMs);
     if (recent !== undefined) return recent;
     const answer = await this.#instruments.ask(probe, timeoutMs);

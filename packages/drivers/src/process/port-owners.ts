@@ -31,8 +31,7 @@ export const portOwners: PortOwners = {
   holderOf(sockets) {
     const key = sockets.join();
     if (!holders.has(key) && holders.size >= HOLDERS_MAX) holders.clear();
-    if (!holders.has(key)) holders.set(key, holderOfSockets(sockets));
-    return holders.get(key);
+    return holders.getOrInsertComputed(key, () => holderOfSockets(sockets));
   },
   isListening(pids) {
     const rows = readText('/proc/self/net/unix')

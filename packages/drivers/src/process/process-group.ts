@@ -69,7 +69,7 @@ function findMarked(name: string): ReadonlyMap<string, readonly MarkedProcess[]>
       ?.slice(name.length + 1);
     const status = value === undefined ? undefined : entryOf(pid);
     if (value === undefined || status === undefined) continue;
-    found.set(value, [...(found.get(value) ?? []), { pid, group: status.group }]);
+    found.getOrInsert(value, []).push({ pid, group: status.group });
   }
   return found;
 }

@@ -29,19 +29,15 @@ interface Command {
 }
 
 export async function readLog(path: string): Promise<LogReading> {
-  const file = await fs.promises.open(path);
-  try {
-    const log = new Log(file, (await file.stat()).size);
-    let [at, wholeBytes, isInTransaction] = [0, 0, false];
-    for (let command = await log.entryAt(at); command !== undefined; command = await log.entryAt(at)) {
-      at = command.end;
-      isInTransaction = command.name === 'MULTI' || (isInTransaction && command.name !== 'EXEC');
-      if (!isInTransaction) wholeBytes = at;
-    }
-    return { wholeBytes, hasCommandsBehindDamage: await log.hasCommandFrom(at) };
-  } finally {
-    await file.close();
+  await using file = await fs.promises.open(path);
+  const log = new Log(file, (await file.stat()).size);
+  let [at, wholeBytes, isInTransaction] = [0, 0, false];
+  for (let command = await log.entryAt(at); command !== undefined; command = await log.entryAt(at)) {
+    at = command.end;
+    isInTransaction = command.name === 'MULTI' || (isInTransaction && command.name !== 'EXEC');
+    if (!isInTransaction) wholeBytes = at;
   }
+  return { wholeBytes, hasCommandsBehindDamage: await log.hasCommandFrom(at) };
 }
 
 /** It reads two bytes, so it is cheap enough for every start. */

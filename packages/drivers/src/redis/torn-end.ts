@@ -62,13 +62,9 @@ async function save(directory: DataDirectory, cuts: readonly Cut[], owner: Launc
 
 /** The file keeps its time, which tells when it was last written to and which of the files are newer. */
 async function truncate({ path, from }: Cut): Promise<void> {
-  const file = await fs.promises.open(path, 'r+');
-  try {
-    const { atimeMs, mtimeMs } = await file.stat();
-    await file.truncate(from);
-    await file.utimes(atimeMs / 1000, mtimeMs / 1000);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await using file = await fs.promises.open(path, 'r+');
+  const { atimeMs, mtimeMs } = await file.stat();
+  await file.truncate(from);
+  await file.utimes(atimeMs / 1000, mtimeMs / 1000);
+  await file.sync();
 }

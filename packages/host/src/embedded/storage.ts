@@ -34,9 +34,7 @@ export function memoryStorage(): MemberStorage {
     directory: '/member',
     disk: () => disk,
     pagesHome: (keyspace) => {
-      const home = homes.get(keyspace) ?? memoryPagesHome({ schedule: soon });
-      homes.set(keyspace, home);
-      return home;
+      return homes.getOrInsertComputed(keyspace, () => memoryPagesHome({ schedule: soon }));
     },
     forgetPages: (keyspace) => void homes.delete(keyspace),
   };

@@ -103,8 +103,7 @@ async function storedIn(source: Exclude<ValueSource, string>, environment: Envir
 }
 
 function readShared(path: string): Promise<string> {
-  const reading = readsUnderWay.get(path) ?? readText(path).finally(() => readsUnderWay.delete(path));
-  readsUnderWay.set(path, reading);
+  const reading = readsUnderWay.getOrInsertComputed(path, () => readText(path).finally(() => readsUnderWay.delete(path)));
   return new Promise((resolve, reject) => {
     const hung = (): void => reject(new Error(`the file ${path} is not read within ${READ_TIMEOUT_MS / 1000} s; check its disk`));
     const timer = setTimeout(hung, READ_TIMEOUT_MS);

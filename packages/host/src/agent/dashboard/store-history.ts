@@ -100,8 +100,7 @@ export class StoreHistory {
   #askAll(timeoutMs: Millis): Promise<readonly (Load | undefined)[]> {
     return Promise.all(
       this.#options.endpoints.map(async (endpoint) => {
-        const line = this.#lines.get(endpoint) ?? this.#options.platform.line(`${endpoint}/reknit/load`);
-        this.#lines.set(endpoint, line);
+        const line = this.#lines.getOrInsertComputed(endpoint, () => this.#options.platform.line(`${endpoint}/reknit/load`));
         const outcome = await line.get(timeoutMs).catch(() => undefined);
         const { success, output } = v.safeParse(LOAD, outcome?.kind === 'answered' ? parseJson(outcome.body) : undefined);
         return success ? output : undefined;

@@ -7,8 +7,7 @@ export function createWitnessProbe(platform: Pick<NodePlatform, 'line'>): Instru
   const lines = new Map<string, ReturnType<NodePlatform['line']>>();
   return async (probe, timeoutMs) => {
     if (probe.kind !== 'http' || !/^https?:/.test(probe.url) || !URL.canParse(probe.url)) return askProbe(probe, timeoutMs);
-    const line = lines.get(probe.url) ?? platform.line(probe.url);
-    lines.set(probe.url, line);
+    const line = lines.getOrInsertComputed(probe.url, () => platform.line(probe.url));
     const answer = await line.get(timeoutMs);
     const { kind } = answer;
     // A certificate that has expired must not make the witnesses vote that a living member is down.

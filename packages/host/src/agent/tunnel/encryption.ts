@@ -180,8 +180,7 @@ export class Encryption implements PeerEncryption {
     const { clock, log } = this.#options.runtime;
     const entrances = othersOf(database).map((peer) => this.#entranceOf(database, peer));
     const trials = entrances.map((entrance) => {
-      const trial = this.#trials.get(entrance.address) ?? { nextAt: clock.now(), failures: 0 };
-      this.#trials.set(entrance.address, trial);
+      const trial = this.#trials.getOrInsertComputed(entrance.address, () => ({ nextAt: clock.now(), failures: 0 }));
       if (clock.now() < trial.nextAt) return trial;
       trial.nextAt = Number.POSITIVE_INFINITY;
       void knock(entrance, WIRES[entrance.wire]!).then((obstacle) => {

@@ -68,7 +68,7 @@ function readKeyspaceUrls(flags: Flags, flag: string): KeyspaceUrls {
       new FlagError(`invalid value ${JSON.stringify(item)} for ${flags.origin(flag)}: ${cure}`);
     const [, name, url] = /^([A-Za-z][\w-]{0,62})=(.*)$/.exec(item) ?? [];
     if (name === undefined || name === 'default') throw invalid('each item is NAME=URL, with the name of a sharded keyspace');
-    urls.set(name, [...(urls.get(name) ?? []), normalizeUrl(url!, invalid)]);
+    urls.getOrInsert(name, []).push(normalizeUrl(url!, invalid));
   }
   return Object.fromEntries(urls);
 }

@@ -24,7 +24,7 @@ export function memberUsage(): string {
 export function flagsByReason(support: UnsupportedFlag['support']): ReadonlyMap<string, readonly string[]> {
   const groups = new Map<string, string[]>();
   for (const [name, flag] of FLAGS)
-    if (flag.support !== 'works' && flag.support === support) groups.set(flag.reason, [...(groups.get(flag.reason) ?? []), name]);
+    if (flag.support !== 'works' && flag.support === support) groups.getOrInsert(flag.reason, []).push(name);
   return groups;
 }
 
