@@ -41,6 +41,18 @@ test('the pages of an incident are one alert that is routed by its code, which a
   expect(await alertsOf('web')).toEqual([]);
 });
 
+test('a warning that becomes critical leaves one alert, and its end none', async () => {
+  const { send } = channelOf({ webhook, format: 'alertmanager' });
+  const page = { key: 'db-x/1', at: Date.now(), incident: 'db-x', subject: 'db', text: 'db is degraded' };
+  await send({ ...page, severity: 'warning' });
+  expect(await alertsOf('db')).toMatchObject([{ labels: { severity: 'warning' } }]);
+  const critical = { ...page, severity: 'critical', wasWarning: true } as const;
+  await send(critical);
+  expect(await alertsOf('db')).toMatchObject([{ labels: { severity: 'critical' } }]);
+  await send({ ...critical, resolved: true });
+  expect(await alertsOf('db')).toEqual([]);
+});
+
 test('reknit pages test raises an alert with the format, and asks for the format without it', async () => {
   const pages = [{ webhook, format: 'alertmanager' }, { webhook }];
   bench.write('reknit.yaml', { cluster: { nodes: 1 }, pages });

@@ -60,9 +60,10 @@ export class VirtualFleet {
     this.usual = this.#file.components;
   }
 
-  write(name: string, components: Components, fleet: object = {}): string {
+  write(name: string, components: Components, fleet: object = {}, sections: object = {}): string {
     const file = {
       ...this.#file,
+      ...sections,
       fleet: this.#file.fleet && { ...this.#file.fleet, remoteCommands: true, ...fleet },
       components,
     };

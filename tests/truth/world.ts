@@ -271,6 +271,8 @@ export interface Status {
 
 /** The part of a page that is judged, and when it arrived. Older versions have no `conditions`. */
 export interface ReceivedPage {
+  /** The severities or components that its channel has chosen, if any. */
+  readonly filter?: string;
   readonly receivedAt: number;
   readonly key: string;
   readonly incident: string;

@@ -1,6 +1,6 @@
 // What a program needs to use a configuration. It loads neither valibot nor yaml: `@reknit/config/read` reads the file.
 export { closestWord } from './closest-word.js';
-export { type Front, frontsOf } from './fronts.js';
+export { type Front, frontNamesOf, frontsOf } from './fronts.js';
 export { storageFlagsOf } from './member-flags.js';
 export {
   BACKUP_DEFAULTS,
@@ -14,7 +14,9 @@ export {
   LOG_DEFAULTS,
   objectionToHeader,
   PAGE_FORMATS,
+  PAGE_KINDS,
   type PageFormatName,
+  type PageKind,
   tunnelPortOf,
 } from './rules.js';
 export type { BackupSettings, DatabaseBackupSettings } from './schema/backup.js';
@@ -24,7 +26,7 @@ export type { ComponentFields } from './schema/component.js';
 export type { Limits, OutputLog } from './schema/execution.js';
 export type { Fleet } from './schema/fleet.js';
 export type { FieldProblem } from './schema/kinds.js';
-export type { ChannelSpec, HeaderSources, HeartbeatSpec, PageSpec, ValueSource } from './schema/pages.js';
+export type { ChannelSpec, EmailSpec, HeaderSources, HeartbeatSpec, PageSpec, ValueSource, WebhookSpec } from './schema/pages.js';
 export { whyOptionIsReserved } from './schema/pgbackrest.js';
 export type { ReloadSignal, StopSignal } from './schema/signals.js';
 export type { StoreSettings } from './schema/store.js';

@@ -25,6 +25,10 @@ export const LOG_DEFAULTS = { bytesMax: 10 * 1024 * 1024, keep: 3 };
 export const isHeartbeat = <Spec extends object>(spec: Spec): spec is Extract<Spec, { readonly heartbeat: unknown }> =>
   'heartbeat' in spec;
 
+/** The key that an entry of `pages` begins with. */
+export const PAGE_KINDS = ['webhook', 'command', 'heartbeat', 'email'] as const;
+export type PageKind = (typeof PAGE_KINDS)[number];
+
 export const HEARTBEAT_EVERY_MS = { default: 60_000, min: 1000 } as const;
 
 export const isHttpUrl = (text: string): boolean => /^https?:\/\/./i.test(text) && URL.canParse(text);
@@ -39,5 +43,16 @@ export function objectionToHeader(name: string): string | undefined {
   return RESERVED_HEADER.test(name) ? 'is set by Reknit: remove it' : undefined;
 }
 
-export const PAGE_FORMATS = ['slack', 'discord', 'teams', 'pagerduty', 'alertmanager', 'dingtalk', 'wecom', 'feishu'] as const;
+export const PAGE_FORMATS = [
+  'slack',
+  'discord',
+  'teams',
+  'pagerduty',
+  'alertmanager',
+  'dingtalk',
+  'wecom',
+  'feishu',
+  'telegram',
+  'ntfy',
+] as const;
 export type PageFormatName = (typeof PAGE_FORMATS)[number];

@@ -157,10 +157,17 @@ export const OUTWARD: Readonly<Record<'file' | 'program' | 'database', Values>> 
       ...['pager-url', 'no-such-file'].map((passwordFile) => ({ endpoints: ['etcd-alias:2379'], user: 'shop', passwordFile })),
     ],
     'cluster.keyspaces': [{ carts: { shards: 2, replicas: 1 } }, { carts: { shards: 2, replicas: 5, clientPort: 2479 } }],
-    pages: PAGE_VALUES.map((from) => ({ ...from, prefix: 'http://' })).map((value) => [
-      { webhook: value, format: 'dingtalk', secret: value, headers: { team: value } },
-      { heartbeat: value, every: '1m' },
-    ]),
+    pages: [
+      ...PAGE_VALUES.map((from) => ({ ...from, prefix: 'http://' })).map((value) => [
+        { webhook: value, format: 'dingtalk', secret: value, headers: { team: value } },
+        { email: 'ops@example.org', smtp: 'smtps://mail', from: 'shop@example.org', user: 'shop', password: value },
+        { heartbeat: value, every: '1m' },
+      ]),
+      [
+        { email: 'ops@example.org', smtp: 'smtp://relay', insecure: true },
+        { webhook: 'http://pager/', format: 'telegram', chat: 7, severities: ['critical'], components: ['db'] },
+      ],
+    ],
     'components.migrate': [{ driver: 'process', command: ['true'], cwd: '/', oneShot: true, oncePerFleet: true }],
   },
   program: {

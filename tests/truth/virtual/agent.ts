@@ -1,6 +1,7 @@
 // Reknit on one virtual host: the production agent, and the production operations that an operator types there. The small files of
 // its data directory are real. The journal, the sockets and the processes are simulated.
 import { readFileSync, writeFileSync } from 'node:fs';
+import type { ChannelSpec } from '@reknit/config';
 import { ReplicationDrivers } from '@reknit/drivers';
 import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig, unmarkStopping } from '@reknit/host/agent';
 import { askAgent, namedStartDeclaration, planUp, readLayout, readSettingsFile } from '@reknit/operations/cluster';
@@ -10,6 +11,7 @@ import { runOn } from '@reknit/operations/platform';
 import { stopFleet } from '@reknit/operations/stop-fleet';
 import type { PageChannel } from '@reknit/recovery';
 import type { Logger, Runtime } from '@reknit/runtime';
+import { channelOf } from '../../../packages/host/src/agent/pages.js';
 // The operations import this when they first read a file, which would take virtual time.
 import '@reknit/host/components';
 import { writeAgentConfig } from '../../../packages/operations/src/cluster/agent/agent-config.js';
@@ -32,7 +34,8 @@ export interface InstallationOptions {
   readonly databases: Databases | undefined;
   readonly proxies: Proxies;
   readonly backups: Backups;
-  readonly channel: PageChannel;
+  /** It takes the place of the declared channel's delivery. */
+  readonly channel: (spec: ChannelSpec) => PageChannel;
   readonly log: Logger;
   readonly onFatal: (reason: string, cause: unknown) => void;
 }
@@ -85,7 +88,7 @@ export class Installation {
       openDatabases: (processes) => databases?.open(runtime.clock, host.name, processes) ?? new ReplicationDrivers(processes),
       openRoutes: proxies.routesOf(host.name, runtime.clock, ended.signal),
       launchBackup: backups.launchAt(site),
-      channelOf: () => channel,
+      channelOf: (spec) => ({ ...channelOf(spec), ...channel(spec) }),
       callHeartbeat: async () => undefined,
     };
     const agent = await createAgent(

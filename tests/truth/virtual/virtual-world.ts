@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
+import type { ChannelSpec } from '@reknit/config';
 import { NoCommonRollout } from '@reknit/operations/apply';
 import { askAgent, changeRestraints, findCluster, readStatus } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
@@ -353,10 +354,13 @@ export class VirtualWorld implements World {
   }
 
   #install(name: Host): Installation {
-    const channel: PageChannel = {
-      name: 'the checker',
-      resolved: true,
-      send: async (page) => void this.#pages.push({ ...page, receivedAt: this.now() }),
+    const channel = ({ severities, components }: ChannelSpec): PageChannel => {
+      const filter = (severities ?? components)?.join();
+      return {
+        name: 'the checker',
+        resolved: true,
+        send: async (page) => void this.#pages.push({ ...page, receivedAt: this.now(), ...(filter && { filter }) }),
+      };
     };
     const log: Logger = {
       log: (_level, text, fields) => {

@@ -9,7 +9,7 @@ import { userName } from '../user-name.js';
 import { CALLERS_FILE, type CallersFile, requireCallersFile } from './callers-file.js';
 
 const NO_CHANNEL =
-  'no webhook or command is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';
+  'no channel is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';
 
 export const TEST_PAGES = task('test-pages', CALLERS_FILE, (input: CallersFile) => {
   requireCallersFile(input);

@@ -114,11 +114,11 @@ export const AGENT_OUTPUTS = {
   }),
   modes: document('reknit mode --json', 'Every mode that operators have set, after the command.', COMMANDS.mode.result.entries),
   pages: document('reknit pages test --json', 'Whether each channel has accepted a test page.', {
-    ok: flag('a webhook or a command is declared, and every entry has accepted'),
+    ok: flag('a channel is declared, and every entry has accepted'),
     sentBy: oneOf(['agent', 'command'], 'whose environment and files were used'),
     applied: PAGES.isApplied,
     channels: PAGES.channels,
-    problem: v.optional(text('present if no webhook or command is declared')),
+    problem: v.optional(text('present if no channel is declared')),
   }),
   pauses: document(
     'reknit pause --json, reknit resume --json',

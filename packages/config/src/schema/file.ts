@@ -34,7 +34,10 @@ const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
       hasExistingEtcd: value?.store !== undefined,
     }),
   }),
-  components: field(components(component), 'The programs to supervise, by their names.', { default: {} }),
+  components: field(components(component), 'The programs to supervise, by their names.', {
+    default: {},
+    provides: (_, root) => ({ componentNames: root.get('components').names }),
+  }),
   pages: field(pages, 'The channels that page an operator when a fault cannot be repaired automatically.'),
   cluster: inline(cluster),
   backup: field(backup, 'The continuous backup of the nodes: a folder, `s3://bucket/prefix`, or a map.', { ifEmpty: 'refuse' }),

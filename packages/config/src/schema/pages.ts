@@ -2,9 +2,17 @@
 // because it may be a secret.
 import { formatDuration } from '@reknit/base';
 import * as v from 'valibot';
-import { HEARTBEAT_EVERY_MS, isHeaderValue, isHttpUrl, objectionToHeader, PAGE_FORMATS } from '../rules.js';
+import {
+  HEARTBEAT_EVERY_MS,
+  isHeaderValue,
+  isHeartbeat,
+  isHttpUrl,
+  objectionToHeader,
+  PAGE_FORMATS,
+  PAGE_KINDS,
+} from '../rules.js';
 import { absolute } from './paths.js';
-import { duration, flag, oneOf, text } from './scalars.js';
+import { didYouMean, duration, flag, oneOf, text } from './scalars.js';
 import {
   convert,
   either,
@@ -15,6 +23,7 @@ import {
   named,
   type Output,
   omitEmpty,
+  oneOrMany,
   refine,
   type Schema,
   storedAs,
@@ -22,7 +31,7 @@ import {
 } from './schema.js';
 import * as stored from './stored-form.js';
 
-const ENTRY = '{ webhook: URL }, { command: [program, arguments] } or { heartbeat: URL }';
+const ENTRY = '{ webhook: URL }, { email: ADDRESS }, { command: [program, arguments] } or { heartbeat: URL }';
 const SOURCES = '{ env: NAME } or { file: PATH }';
 const WORDS = 'a program and its arguments, such as [/usr/local/bin/page, on-call]';
 
@@ -83,6 +92,7 @@ const source = (expected: string, shape: v.GenericSchema, isRight: (text: string
       expected,
       shape,
       read(given) {
+        if (given.lostText !== undefined) return given.fail(given.lostText);
         const value = given.isPresent ? given.source : undefined;
         if (value === undefined || !isRight(value)) return given.fail(`is wrong: expected ${expected}, or ${SOURCES}`);
         if (/\$\{\w+\}|(?:^|\s)\$[A-Z_]\w*$/.test(value))
@@ -135,6 +145,45 @@ const quotes = field(
   'With `false` a page names only its subject and the kinds of fault and cause, and quotes no log, answer or statement.',
 );
 
+/** An empty list would silence the channel. */
+const choice = <Value>(item: Schema<Value>, cure: string): Schema<readonly Value[]> =>
+  refine(oneOrMany(item, { min: 1 }), (values, given) =>
+    given.isList && given.items.length === 0 ? given.fail(`is empty: ${cure}`) : values,
+  );
+
+const componentName = refine(text('the name of a component'), (name, given, { componentNames = [name] }) =>
+  componentNames.includes(name)
+    ? name
+    : given.fail(`names no component of this file${didYouMean(given, componentNames) || ': expected one of  components:'}`),
+);
+
+const filters = {
+  severities: field(
+    choice(oneOf(['critical', 'warning']), 'remove it to get all pages'),
+    'The channel gets only the pages of these severities. By default it gets all.',
+    { ifEmpty: 'refuse' },
+  ),
+  components: field(
+    choice(componentName, 'remove it to get all pages'),
+    'The channel gets only the pages that concern one of these components. By default it gets all.',
+    { ifEmpty: 'refuse' },
+  ),
+};
+
+const ADDRESS = 'an address, such as ops@example.com';
+const address = refine(text(ADDRESS), (value, given) => {
+  if (/^[^\s@<>,;"]+@[^\s@<>,;"]+$/.test(value)) return value;
+  if (/^[\w.-]+$/.test(value)) return given.fail(`has no domain: for a user of this machine, write ${value}@localhost`);
+  return given.wrong(/[,;]/.test(value) ? `${ADDRESS}; write several as [a, b]` : `${ADDRESS}, without a name`);
+});
+
+const SERVER = 'smtp://HOST:PORT, or smtps://HOST:PORT for a port that begins with TLS';
+const smtpServer = refine(text(SERVER), (value, given) => {
+  if (value.includes('@')) return given.fail('has a login: move it to  user:  and  password:');
+  const isRight = /^smtps?:\/\/[^/?#]+\/?$/.test(value) && URL.canParse(value);
+  return isRight ? value : given.fail(`is wrong: expected ${SERVER}`);
+});
+
 const program = convert(
   list(WORDS, text('a text'), { min: 1 }),
   ([first, ...rest], given) => (first === undefined ? given.wrong(WORDS) : ([first, ...rest] as const)),
@@ -165,9 +214,13 @@ const KINDS = {
           "The service behind the URL. Without it the body is Reknit's own JSON.",
         ),
         secret: field(secret, 'The integration key for PagerDuty, or the signing secret for DingTalk or Feishu.'),
+        chat: field(text('the id of a chat, such as -1001234567890'), 'The chat to which the bot of Telegram writes.'),
         quotes,
+        ...filters,
       },
       ({ format }, given) => {
+        if (format === 'telegram' && !given.get('chat').isPresent) given.get('format').fail('needs the chat: add  chat: ID');
+        if (format !== 'telegram' && given.get('chat').isPresent) given.get('chat').fail('needs  format: telegram');
         const hasSecret = given.get('secret').isPresent;
         if (format === 'pagerduty' && !hasSecret)
           given.get('format').fail('needs the integration key: add  secret: { file: PATH }');
@@ -186,7 +239,33 @@ const KINDS = {
     }),
     resolved,
     quotes,
+    ...filters,
   }),
+  email: map(
+    ENTRY,
+    {
+      email: field(choice(address, `expected ${ADDRESS}`), 'The addresses that get each page.', { required: true }),
+      smtp: field(smtpServer, 'The mail server. Beyond the loopback, `smtp://` demands STARTTLS.', {
+        default: 'smtp://localhost:25',
+      }),
+      from: field(
+        address,
+        'The sender. The default is `user` if that is an address, and else `reknit@` with the name of the machine.',
+      ),
+      user: field(text('a name'), 'The login at the mail server.'),
+      password: field(secret, 'The password of `user`.'),
+      insecure: field(flag, 'With `true` a relay that needs no login may lack TLS, or a trusted certificate.'),
+      resolved,
+      quotes,
+      ...filters,
+    },
+    ({ insecure }, given) => {
+      const [user, password] = [given.get('user'), given.get('password')];
+      if (user.isPresent && !password.isPresent) user.fail('needs its password: add  password: { file: PATH }');
+      if (password.isPresent && !user.isPresent) password.fail('needs its login: add  user:');
+      if (insecure === true && user.isPresent) given.get('insecure').fail('would send the password unencrypted: remove it');
+    },
+  ),
   heartbeat: map(ENTRY, {
     heartbeat: field(url, 'The URL that every agent calls regularly with GET.', { required: true }),
     headers,
@@ -201,26 +280,41 @@ const storedHeartbeat = stored.changing({
   everyMs: v.optional(stored.milliseconds(HEARTBEAT_EVERY_MS.min), HEARTBEAT_EVERY_MS.default),
 })(KINDS.heartbeat.stored);
 
-export type ChannelSpec = Output<typeof KINDS.webhook> | Output<typeof KINDS.command>;
+export type WebhookSpec = Output<typeof KINDS.webhook>;
+export type EmailSpec = Output<typeof KINDS.email>;
+export type ChannelSpec = WebhookSpec | EmailSpec | Output<typeof KINDS.command>;
 export type HeartbeatSpec = Output<typeof KINDS.heartbeat>;
 export type PageSpec = ChannelSpec | HeartbeatSpec;
 
 const page: Schema<PageSpec> = {
   expected: ENTRY,
   shape: v.union(Object.values(KINDS).map(({ shape }) => shape)),
-  stored: v.lazy((input) =>
-    'webhook' in Object(input) ? KINDS.webhook.stored! : 'heartbeat' in Object(input) ? storedHeartbeat : KINDS.command.stored!,
-  ),
+  stored: v.lazy((input) => {
+    const kind = PAGE_KINDS.find((each) => each in Object(input)) ?? 'command';
+    return kind === 'heartbeat' ? storedHeartbeat : KINDS[kind].stored!;
+  }),
   read(given, scope) {
     if (!given.isMap) return given.isPresent ? given.fail(`is not a map: expected ${ENTRY}`) : undefined;
-    const [kind = 'command', second] = (Object.keys(KINDS) as (keyof typeof KINDS)[]).filter((name) => given.get(name).isPresent);
+    const [kind = 'command', second] = PAGE_KINDS.filter((name) => given.get(name).isPresent);
     return second === undefined
       ? KINDS[kind].read(given, scope)
       : given.get(second).fail(`cannot be combined with ${kind}: expected one of them`);
   },
 };
 
-const all = omitEmpty(list(ENTRY, page));
+const takesEveryOutage = (spec: ChannelSpec): boolean =>
+  spec.components === undefined && (spec.severities?.includes('critical') ?? true);
+
+const all = omitEmpty(
+  refine(list(ENTRY, page), (specs, given) => {
+    const channels = specs.filter((spec): spec is ChannelSpec => !isHeartbeat(spec));
+    if (channels.length > 0 && !channels.some(takesEveryOutage))
+      given.warn(
+        'has no channel that gets every critical page, such as that of a lost store: add one without  severities:  and  components:',
+      );
+    return specs;
+  }),
+);
 
 export const pages: Schema<readonly PageSpec[]> = {
   ...all,

@@ -32,6 +32,8 @@ export interface Scope {
         readonly hasContinuousBackup?: boolean;
       }
     | undefined;
+  /** The names of all components, for the sections that follow them. */
+  readonly componentNames?: readonly string[];
   readonly component?: string;
   readonly instances?: number | undefined;
   readonly hasPorts?: boolean;

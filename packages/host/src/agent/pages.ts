@@ -1,75 +1,81 @@
-// Pages a human through a webhook or a command. Both get JSON and a key for dropping duplicates.
+// Pages a human through a webhook, an e-mail or a command. Each gets a key for dropping duplicates.
 import { spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
-import { type ChannelSpec, type HeartbeatSpec, isHeartbeat, type PageSpec } from '@reknit/config';
+import {
+  type ChannelSpec,
+  frontNamesOf,
+  type HeartbeatSpec,
+  isHeartbeat,
+  PAGE_KINDS,
+  type PageKind,
+  type PageSpec,
+  type WebhookSpec,
+} from '@reknit/config';
 import type { HumanPage, PageChannel } from '@reknit/recovery';
+import { sendEmail } from './channels/email.js';
 import { DEFAULT_FORMAT, FORMATS } from './channels/formats/catalogue.js';
 import type { PageFormat } from './channels/formats/format.js';
 import { callUrl, type HttpCall } from './channels/http-call.js';
-import { type Destination, type Environment, textFrom } from './channels/values.js';
+import { type Environment, textFrom } from './channels/values.js';
 import { withoutQuotes } from './channels/without-quotes.js';
 
 const COMMAND_TIMEOUT_MS: Millis = 30_000;
 
 export function channelOf(spec: ChannelSpec, environment: Environment = process.env): PageChannel {
-  const name = nameOf(spec);
-  const worded = (page: HumanPage): HumanPage => (spec.quotes === false ? withoutQuotes(page) : page);
-  if (!('webhook' in spec))
-    return { name, resolved: spec.resolved, send: (page) => run(spec.command, worded(page), environment) };
-  const format = spec.format === undefined ? DEFAULT_FORMAT : FORMATS[spec.format];
+  const { tracksAlerts, needsRepeats } = formatOf(spec);
   let warning: string | undefined;
   return {
-    name,
+    name: nameOf(spec),
+    severities: spec.severities,
+    components: spec.components?.flatMap((name) => [name, ...frontNamesOf(name)]),
     warning: () => warning,
-    resolved: spec.resolved ?? format.tracksAlerts,
-    needsRepeats: format.needsRepeats,
+    resolved: spec.resolved ?? tracksAlerts,
+    tracksAlerts,
+    needsRepeats,
     send: async (page) => {
-      warning = await post({ ...spec, url: spec.webhook }, format, worded(page), environment);
+      warning = await deliver(spec, spec.quotes === false ? withoutQuotes(page) : page, environment);
     },
   };
+}
+
+const formatOf = (spec: ChannelSpec): PageFormat =>
+  'webhook' in spec && spec.format !== undefined ? FORMATS[spec.format] : DEFAULT_FORMAT;
+
+/** Returns a warning about a page that was accepted all the same, if any. */
+async function deliver(spec: ChannelSpec, page: HumanPage, environment: Environment): Promise<string | undefined> {
+  if ('webhook' in spec) return await post(spec, page, environment);
+  if ('email' in spec) return await sendEmail(spec, page, environment);
+  return void (await run(spec.command, page, environment));
 }
 
 export const callHeartbeat = ({ heartbeat, headers }: HeartbeatSpec, onBypass?: HttpCall['onBypass']): Promise<void> =>
   callUrl({ url: heartbeat, headers }, { method: 'GET', onBypass }, process.env);
 
-export function kindOf(spec: PageSpec): 'webhook' | 'command' | 'heartbeat' {
-  if (isHeartbeat(spec)) return 'heartbeat';
-  return 'webhook' in spec ? 'webhook' : 'command';
-}
+export const kindOf = (spec: PageSpec): PageKind => PAGE_KINDS.find((kind) => kind in spec)!;
 
 /** The name for logs and reports. It has no path, query or argument, which may be secret. */
 export function nameOf(spec: PageSpec): string {
   if ('command' in spec) return `command ${spec.command[0]}`;
+  if ('email' in spec) return `email through ${new URL(spec.smtp).host}`;
   const url = isHeartbeat(spec) ? spec.heartbeat : spec.webhook;
   if (typeof url === 'string') return `${kindOf(spec)} ${new URL(url).host}`;
   return `${kindOf(spec)} from ${'env' in url ? `$${url.env}` : url.file}`;
 }
 
-/** Returns a warning about the route that it took, if any. */
-async function post(
-  destination: Destination,
-  format: PageFormat,
-  page: HumanPage,
-  environment: Environment,
-): Promise<string | undefined> {
+async function post(spec: WebhookSpec, page: HumanPage, environment: Environment): Promise<string | undefined> {
+  const { request, refusal, cures } = formatOf(spec);
   // A header carries only ASCII, and a key may hold a path.
   const key = page.key.replace(/[^ -~]+/g, (text) => Buffer.from(text).toString('hex'));
-  const headers = { 'content-type': 'application/json', 'idempotency-key': key };
-  const secret = destination.secret === undefined ? undefined : await textFrom(destination.secret, environment);
-  const { body, query } = format.request(page, { now: Date.now(), secret });
+  const secret = spec.secret === undefined ? undefined : await textFrom(spec.secret, environment);
+  const { body, text, query } = request(page, { now: Date.now(), secret, chat: spec.chat });
+  const headers = {
+    'content-type': text === undefined ? 'application/json' : 'text/plain; charset=utf-8',
+    'idempotency-key': key,
+  };
   const warnings: string[] = [];
-  await callUrl(
-    destination,
-    {
-      method: 'POST',
-      headers,
-      query,
-      body: JSON.stringify(body),
-      refusal: format.refusal,
-      onBypass: (text) => warnings.push(text),
-    },
-    environment,
-  );
+  const onBypass = (warning: string): void => void warnings.push(warning);
+  const call = { method: 'POST', headers, query, body: text ?? JSON.stringify(body), refusal, cures, onBypass } as const;
+  await callUrl({ ...spec, url: spec.webhook }, call, environment);
   return warnings[0];
 }
 

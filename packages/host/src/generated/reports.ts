@@ -386,6 +386,7 @@ export const ALARM = v.object({
   conditions: list(text),
   isOutage: v.boolean(),
   stage: v.picklist(['proposed', 'sending', 'sent']),
+  audiences: v.optional(list(v.object({ severity: v.picklist(['critical', 'warning']), components: list(text) }))),
   of: v.optional(text),
 });
 

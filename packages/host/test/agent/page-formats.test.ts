@@ -1,6 +1,6 @@
 // What each service is sent, and how its answers are judged. Local servers stand in for the services.
 import { createServer, type ServerResponse } from 'node:http';
-import { json } from 'node:stream/consumers';
+import { text as readText } from 'node:stream/consumers';
 import { PAGE_FORMATS, type PageFormatName } from '@reknit/config';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { listenOnLoopback } from '../../../../tests/support/listen.js';
@@ -11,13 +11,17 @@ import { channelOf } from '../../src/agent/pages.js';
 
 const page = { key: 'web-x/1', at: 5, incident: 'web-x', subject: 'web', text: 'it is down', host: 'a', next: 'reknit why web' };
 const text = 'Reknit page: web\nit is down\nHost: a\nIncident: web-x\nNext: reknit why web';
-const sent = (format: PageFormatName, change: Partial<Page> = {}): string =>
-  JSON.stringify(FORMATS[format].request({ ...page, ...change }, { now: 1e6, secret: 'key' }).body);
+const sent = (format: PageFormatName, change: Partial<Page> = {}): string => {
+  const request = FORMATS[format].request({ ...page, ...change }, { now: 1e6, secret: 'key' });
+  return JSON.stringify(request.text ?? request.body);
+};
 
 async function service(answer: string | ((response: ServerResponse) => unknown)) {
   const got: { readonly query: object; readonly body: unknown }[] = [];
   const server = createServer(async (request, response) => {
-    got.push({ query: Object.fromEntries(new URLSearchParams(request.url!.split('?')[1])), body: await json(request) });
+    const query = Object.fromEntries(new URLSearchParams(request.url!.split('?')[1]));
+    const body = await readText(request);
+    got.push({ query, body: request.headers['content-type'] === 'application/json' ? JSON.parse(body) : body });
     if (typeof answer === 'string') response.end(answer);
     else answer(response);
   });
@@ -38,6 +42,8 @@ test.each([
   ['discord', '{"id":"1"}', { content: expect.stringContaining(text), allowed_mentions: { parse: [] } }, { wait: 'true' }],
   ['teams', '', { type: 'message', attachments: [{ content: card }] }, {}],
   ['pagerduty', '{"status":"success"}', event, {}],
+  ['telegram', '{"ok":true}', { chat_id: '-100', text }, {}],
+  ['ntfy', '{"event":"message"}', text, { title: 'Reknit page: web', priority: 'urgent' }],
   ['wecom', '{"errcode":0}', { msgtype: 'text', text: { content: text } }, {}],
   [
     'dingtalk',
@@ -55,7 +61,7 @@ test.each([
   vi.setSystemTime(1_700_000_000_123);
   onTestFinished(() => void vi.useRealTimers());
   const { webhook, got } = await service(answer);
-  await channelOf({ webhook: `${webhook}/?token=1`, format, secret: { env: 'KEY' } }, { KEY: 'hidden' }).send(page);
+  await channelOf({ webhook: `${webhook}/?token=1`, format, secret: { env: 'KEY' }, chat: '-100' }, { KEY: 'hidden' }).send(page);
   expect(got).toMatchObject([{ body, query: { token: '1', ...query } }]);
 });
 
@@ -91,7 +97,7 @@ test('without a format any other 2xx counts, even if its body never ends', async
   for (const answer of ['null', '<html>', '{"code":10000,"msg":"ok"}', '{"errcode":200,"errmsg":"ok"}', ...endless]) {
     const { webhook, got } = await service(answer);
     await channelOf({ webhook }).send(page);
-    expect(got).toEqual([{ query: {}, body: { format: 1, ...page } }]);
+    expect(got).toEqual([{ query: {}, body: { format: 1, ...page, severity: 'critical' } }]);
   }
 });
 
@@ -131,6 +137,17 @@ test('PagerDuty hears every end, under the key of the alert, whichever host send
   expect(channelOf({ webhook: { env: 'URL' }, format: 'pagerduty' }).resolved).toBe(true);
   const end = JSON.parse(sent('pagerduty', { key: 'web-x/resolved', host: 'b', resolved: true }));
   expect(end).toEqual({ routing_key: 'key', event_action: 'resolve', dedup_key: JSON.parse(sent('pagerduty')).dedup_key });
+});
+
+test('a warning says so in its title, and does not ring a phone as an outage does', () => {
+  const warning = { ...page, severity: 'warning' } as const;
+  expect(FORMATS.ntfy.request(warning, { now: 0 }).query).toEqual({ title: 'Reknit warning: web', priority: 'default' });
+  expect(JSON.parse(sent('pagerduty', warning)).payload.severity).toBe('warning');
+});
+
+test('a status that Telegram uses for a wrong chat names that field', async () => {
+  const { webhook } = await service((response) => response.writeHead(400).end('{"ok":false}'));
+  await expect(channelOf({ webhook, format: 'telegram', chat: '1' }).send(page)).rejects.toThrow(/400 .*check {2}chat:/);
 });
 
 test('a secret is checked beforehand, and known to the redaction of bundles', async () => {

@@ -37,7 +37,7 @@ describe('a page by webhook', () => {
     const { url, got } = await webhook(202);
     const outage = { ...page, conditions: ['store'], outage: true } as const;
     await channelOf({ webhook: url }).send(outage);
-    expect(got).toEqual([{ key: page.key, body: { format: 1, ...outage } }]);
+    expect(got).toEqual([{ key: page.key, body: { format: 1, ...outage, severity: 'critical' } }]);
   });
 
   it('is not taken when the other end answers with an error, or is not there', async () => {
@@ -51,7 +51,7 @@ describe('a page by command', () => {
   it('stands on its input, and its key in its environment', async () => {
     const file = join(scratchDirectory(), 'got');
     await channelOf({ command: ['/bin/sh', '-c', `cat > ${file}; echo "|$REKNIT_PAGE_KEY" >> ${file}`] }).send(page);
-    expect(readFileSync(file, 'utf8')).toBe(`${JSON.stringify({ format: 1, ...page })}|${page.key}\n`);
+    expect(readFileSync(file, 'utf8')).toBe(`${JSON.stringify({ format: 1, ...page, severity: 'critical' })}|${page.key}\n`);
   });
 
   it('is not taken when it fails, or cannot be run', async () => {

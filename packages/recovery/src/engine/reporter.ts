@@ -10,10 +10,12 @@ import { compareProgress } from '../model/merge-incidents.js';
 import { type Account, accountOf } from '../report/account.js';
 import type { HealthCondition } from '../report/health/condition.js';
 import { Publisher } from '../report/incidents/publisher.js';
+import { audienceOfConditions, joinAudiences } from '../report/pages/audience.js';
 import { endOf, type Notice, Pager, type PageScope, withAccount } from '../report/pages/pager.js';
+import { effectsOf, isPageable } from '../report/pages/paging.js';
 import { unpublishedIncidents } from '../state/journal/backlog.js';
 import { shiftAtStart } from '../state/journal/clock-shift.js';
-import type { Page } from '../state/journal/entries.js';
+import type { Page, PageAudience } from '../state/journal/entries.js';
 import { inStamp, onWallClock, withSkew } from '../state/journal/wall-time.js';
 import type { EngineEvent, EventAbout } from './events.js';
 import type { HostContext } from './host-context.js';
@@ -63,6 +65,7 @@ export class Reporter {
       runtime,
       journal,
       channels: options.pages ?? [],
+      audienceOf: (page) => this.#audienceOf(page),
       isJob: (subject) =>
         host.driver.subjects.some(
           (each) => host.policy(each).oneShot === true && [each, `component/${host.policy(each).group}`].includes(subject),
@@ -206,6 +209,19 @@ export class Reporter {
     this.screen.onHeld();
   }
 
+  /** A notice is a warning unless its program stays down. Any other page is critical unless its conditions show that it is not. */
+  #audienceOf({ incident, subject, outage, conditions: ids = [], lastsWhile }: Page): PageAudience {
+    const host = this.#host;
+    const all = this.screen?.conditions() ?? [];
+    const named = all.filter(({ id }) => ids.includes(id));
+    const isMild = incident === subject ? lastsWhile === undefined : named.length > 0 && outage !== true;
+    const isInstance = host.supervisors.has(subject) && host.role(subject).condition === 'component';
+    return joinAudiences(audienceOfConditions([...named, ...effectsOf(named[0], all).filter(isPageable)]), {
+      severity: isMild ? 'warning' : 'critical',
+      components: isInstance ? [host.policy(subject).group] : [],
+    });
+  }
+
   #accountOf({ subject, rootCause: own, tracedCause, facts: recorded }: Incident): Account {
     const rootCause = tracedCause?.change === undefined ? own : tracedCause;
     const facts = shiftedFacts(this.#host.examinations?.factsOf(subject) ?? recorded, this.#host.skewMs());
@@ -219,11 +235,19 @@ export class Reporter {
 
   /** Announces the end of a page that a lost host has sent. */
   endForeignPage(
-    { incident, subject, alertCode }: Pick<Page, 'incident' | 'subject' | 'alertCode'>,
+    { incident, subject, alertCode, audiences }: Pick<Page, 'incident' | 'subject' | 'alertCode' | 'audiences'>,
     scope: PageScope,
     text: string,
   ): void {
-    this.pager.page({ ...endOf(incident, this.#host.wall()), subject, text, alertCode, host: this.#hostName, ...scope });
+    this.pager.page({
+      ...endOf(incident, this.#host.wall()),
+      subject,
+      text,
+      alertCode,
+      audiences,
+      host: this.#hostName,
+      ...scope,
+    });
   }
 
   notify({ subject, key, text, code = 'page.notice', next, lastsWhile }: Notice): void {

@@ -51,6 +51,8 @@ describe('a page', () => {
         text: expect.any(String),
         host: expect.any(String),
         next: 'reknit why n2',
+        severity: 'critical',
+        components: ['web'],
       },
     ]);
     expect(b.got).toEqual(a.got);

@@ -16,6 +16,7 @@ export interface HttpCall {
   readonly query?: Readonly<Record<string, string>> | undefined;
   /** Without it the body of the answer is not read. */
   readonly refusal?: PageFormat['refusal'];
+  readonly cures?: PageFormat['cures'];
   /** It gets a warning if the call went directly because its proxy had failed. */
   readonly onBypass?: ((warning: string) => void) | undefined;
 }
@@ -31,7 +32,7 @@ const ANSWER_TIMEOUT_MS: Millis = 2000;
 /** Resolves if the call was answered with a 2xx whose body is no refusal. @throws an Error with the cause and the cure */
 export async function callUrl(
   destination: Destination,
-  { query = {}, refusal, ...call }: HttpCall,
+  { query = {}, refusal, cures, ...call }: HttpCall,
   environment: Environment,
 ): Promise<void> {
   const { url: given, headers: declared } = await resolveDestination(destination, environment);
@@ -52,7 +53,7 @@ export async function callUrl(
     await response.body?.cancel().catch(() => undefined);
     if (response.ok) return;
     const next = redirectOf(response, url);
-    if (next === undefined) throw new RefusalError(whyRefused(response.status), retryAfter(response));
+    if (next === undefined) throw new RefusalError(whyRefused(response.status, cures?.[response.status]), retryAfter(response));
     if (next.origin !== url.origin && own.length > 0)
       throw new Error('it redirects to another server, which must not get the headers; declare the final URL');
     url = next;
@@ -98,8 +99,9 @@ function redirectOf({ status, headers }: Response, from: URL): URL | undefined {
   return to.protocol === 'https:' || to.protocol === from.protocol ? to : undefined;
 }
 
-function whyRefused(status: number): string {
+function whyRefused(status: number, cure: string | undefined): string {
   const answer = `it answered ${status} ${STATUS_CODES[status] ?? ''}`.trim();
+  if (cure !== undefined) return `${answer}; ${cure}`;
   if (status < 400) return `${answer}, a redirect that is not followed; declare the final URL`;
   if (status === 401 || status === 403) return `${answer}; check the token in the URL or the headers`;
   if (status === 404 || status === 405 || status === 410) return `${answer}; check the URL`;

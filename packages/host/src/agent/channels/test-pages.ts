@@ -5,12 +5,12 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { messageOf } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import { isHeartbeat, type PageSpec } from '@reknit/config';
+import { isHeartbeat, type PageKind, type PageSpec } from '@reknit/config';
 import { callHeartbeat, channelOf, kindOf, nameOf } from '../pages.js';
 import type { Page } from './formats/format.js';
 
 export interface ChannelResult {
-  readonly kind: 'webhook' | 'command' | 'heartbeat';
+  readonly kind: PageKind;
   readonly name: string;
   readonly accepted: boolean;
   /** The cause and the cure, if it was not accepted. */

@@ -1,4 +1,4 @@
-// Reads the URL, the headers and the secret of a webhook or a heartbeat from where they are kept. An error names the variable or the
+// Reads the URL, the headers and the secret of a channel or a heartbeat from where they are kept. An error names the variable or the
 // file with the cure, and never what it holds.
 import { readFile, stat } from 'node:fs/promises';
 import { type HeaderSources, isHeaderValue, isHeartbeat, isHttpUrl, type PageSpec, type ValueSource } from '@reknit/config';
@@ -23,9 +23,9 @@ const READ_TIMEOUT_MS = 5000;
 /** A read that hangs holds one of the few threads for files, so nobody starts a second one for the same path. */
 const readsUnderWay: Map<string, Promise<string>> = new Map();
 
-/** Returns undefined for a command. */
-function destinationOf(spec: PageSpec): Destination | undefined {
-  if ('command' in spec) return undefined;
+function destinationOf(spec: PageSpec): Partial<Destination> {
+  if ('command' in spec) return {};
+  if ('email' in spec) return { secret: spec.password };
   return { ...spec, url: isHeartbeat(spec) ? spec.heartbeat : spec.webhook };
 }
 
@@ -42,10 +42,9 @@ export async function resolveDestination(
 /** Returns one sentence for each variable or file that cannot be used now. It contacts nobody. */
 export async function findPageProblems(specs: readonly PageSpec[], environment: Environment): Promise<readonly string[]> {
   const problems = specs.flatMap((spec, at) => {
-    const { url, headers = {}, secret = '' } = destinationOf(spec) ?? {};
-    if (url === undefined) return [];
+    const { url, headers = {}, secret = '' } = destinationOf(spec);
     const reads = [
-      urlFrom(url, environment),
+      ...(url === undefined ? [] : [urlFrom(url, environment)]),
       textFrom(secret, environment),
       ...Object.entries(headers).map((header) => headerFrom(...header, environment)),
     ];
@@ -55,9 +54,7 @@ export async function findPageProblems(specs: readonly PageSpec[], environment: 
 }
 
 const sourcesOf = (specs: readonly PageSpec[]): readonly ValueSource[] =>
-  specs
-    .flatMap((spec) => destinationOf(spec) ?? [])
-    .flatMap(({ url, headers = {}, secret }) => [url, ...Object.values(headers)].concat(secret ?? []));
+  specs.map(destinationOf).flatMap(({ url, headers = {}, secret }) => [url ?? [], Object.values(headers), secret ?? []].flat());
 
 /** Returns the names of the variables that the channels read. */
 export const pageVariables = (specs: readonly PageSpec[]): readonly string[] =>

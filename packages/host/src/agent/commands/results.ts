@@ -248,7 +248,7 @@ const COPY = objectOf<CopyState>()({
 export const COPIES = objectOf<Copies>()({ epoch: integer(), copies: list(COPY) });
 
 const CHANNEL = v.object({
-  kind: oneOf(['webhook', 'command', 'heartbeat']),
+  kind: oneOf(['webhook', 'command', 'heartbeat', 'email']),
   name: text(),
   accepted: flag(),
   reason: v.optional(text('the cause and the cure, if it has not accepted')),

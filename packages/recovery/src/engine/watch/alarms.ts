@@ -11,6 +11,7 @@ import { accountAlong, accountOf, withCallersChanges, withChain } from '../../re
 import { BACKUP_ID, conditionId, describeState, type HealthCondition } from '../../report/health/condition.js';
 import { deriveConditions } from '../../report/health/derive.js';
 import { type Alarm, type HealthEvidence, isReporting, type SubjectReport } from '../../report/health/evidence.js';
+import { audienceOfConditions, untoldUnder } from '../../report/pages/audience.js';
 import { type Doubt, followUpsOf, isBetterCause } from '../../report/pages/follow-ups.js';
 import { describeEffects, describeEnd, describeLosses, describeProblem, sayProblem } from '../../report/pages/page-text.js';
 import { type PageScope, withAccount } from '../../report/pages/pager.js';
@@ -23,6 +24,7 @@ import {
   episodeOf,
   followEpisodes,
   isCleared,
+  isLasting,
   SETTLED_MS,
 } from '../../report/pages/paging.js';
 import type { Page } from '../../state/journal/entries.js';
@@ -139,6 +141,7 @@ export class Alarms {
     this.#releaseHeld(review, manner);
     this.#sendFollowUps(review);
     this.#sendKeptCopies(conditions);
+    this.#widenAudiences(own, review);
     const leftToOthers = others.some(({ report }) => report?.canPage) ? conditionId('host', name) : undefined;
     for (const group of duePages(this.#episodes, { leftToOthers, ...review })) this.#raise(group, review);
     this.#proposals = review.proposals;
@@ -245,6 +248,24 @@ export class Alarms {
         if (rootCause && isAboutCondition(incident) && !isFinal(incident) && isBetterCause(rootCause, incident.rootCause))
           incidents.noteRootCause(incident, rootCause);
       }
+    }
+  }
+
+  /** What an open page covers gets no page of its own, so the channels that have asked only for that must hear of this one. */
+  #widenAudiences(own: readonly Alarm[], review: Review): void {
+    const { host, reporter } = this.#options;
+    const lasting = review.conditions.filter((each) => isLasting(each, this.#episodes, review.now));
+    for (const alarm of own) {
+      const page = host.journal.memory.unresolvedPages.get(alarm.incident);
+      const incident = host.journal.memory.incidents.get(alarm.incident);
+      const covered = untoldUnder(alarm, lasting, review);
+      const lead = review.conditions.find(({ id }) => id === alarm.conditions[0]);
+      const audiences = page && reporter.pager.widen(page, audienceOfConditions(covered));
+      if (audiences === undefined || incident === undefined || lead === undefined) continue;
+      const effects = covered.filter((each) => each !== lead && each.causedBy !== undefined);
+      const text = { code: lead.code, text: sayProblem(lead, effects, review.conditions).text };
+      const scope = { ...pageScope(alarm), ...accountAlong(lead, review.conditions), audiences, isWidening: true } as const;
+      reporter.page(incident, text, `widened-${audiences.length}`, page?.next, scope);
     }
   }
 

@@ -14,10 +14,17 @@ export function ownAlarms(host: HostContext, pager: Pager, conditions: readonly 
     // An alarm ends with its condition, so a page that names its own end is none.
     .filter(({ held, lastsWhile }) => held !== true && lastsWhile === undefined)
     .map((page): Alarm => {
-      const { incident, subject, alertCode } = page;
+      const { incident, subject, alertCode, audiences } = page;
       // A page of an earlier version names no conditions.
       const scope = page.conditions && { conditions: page.conditions, isOutage: page.outage === true };
-      return { incident, subject, alertCode, ...(scope ?? scopeOf(host, subject, conditions)), stage: pager.stageOf(page) };
+      return {
+        incident,
+        subject,
+        alertCode,
+        audiences,
+        ...(scope ?? scopeOf(host, subject, conditions)),
+        stage: pager.stageOf(page),
+      };
     });
   // Without a channel, the incident that waits for a person is all there is.
   const unpaged = host

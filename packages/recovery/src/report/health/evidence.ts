@@ -162,6 +162,8 @@ export interface Alarm {
   readonly isOutage: boolean;
   /** `sending` means that no channel has accepted it yet. */
   readonly stage: 'proposed' | 'sending' | 'sent';
+  /** They say which channels have heard of it, and so must hear of its end. */
+  readonly audiences?: readonly { readonly severity: 'critical' | 'warning'; readonly components: readonly Name[] }[] | undefined;
   /** The lost host that had sent it, if this host only passes it on. */
   readonly of?: Name | undefined;
 }

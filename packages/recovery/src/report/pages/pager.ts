@@ -7,17 +7,20 @@ import type { Runtime, Timer } from '@reknit/runtime';
 import { commandInViewOf, describeChain, describeRootCause } from '../../model/advice.js';
 import { isFinal } from '../../model/incident.js';
 import type { RootCause } from '../../model/root-cause.js';
-import type { JournalEntry, Page } from '../../state/journal/entries.js';
+import type { JournalEntry, Page, PageAudience } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
 import type { Account } from '../account.js';
+import { describeAudience, isMeantFor, type PageFilter, withAudience } from './audience.js';
 import { retryAfterOf } from './refusal.js';
 
 /** A way to deliver pages, such as a webhook or a command. `send` rejects if the page was not accepted. */
-export interface PageChannel {
+export interface PageChannel extends PageFilter {
   /** The name for `why` and the log. */
   readonly name: string;
   /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage, or of a job's failure. */
   readonly resolved?: boolean | undefined;
+  /** Its service keeps one alert for each incident, so it must hear when a warning becomes critical. */
+  readonly tracksAlerts?: boolean | undefined;
   /** Its service forgets alerts, so the last page of each open incident is sent again and again. */
   readonly needsRepeats?: boolean | undefined;
   send(page: Page): Promise<void>;
@@ -36,13 +39,14 @@ export interface Notice extends Said, Pick<Page, 'lastsWhile'> {
   readonly next: string;
 }
 
-export type PageScope = Pick<Page, 'conditions' | 'outage' | 'rootCause' | 'facts' | 'isCorrection'>;
+export type PageScope = Pick<Page, 'conditions' | 'outage' | 'rootCause' | 'facts' | 'isCorrection' | 'audiences' | 'isWidening'>;
 
 export interface PagerOptions {
   readonly runtime: Pick<Runtime, 'clock'>;
   readonly journal: Journal;
-  /** Every page goes to all of these channels. */
   readonly channels: readonly PageChannel[];
+  /** Without it every page goes to all channels. */
+  readonly audienceOf?: (page: Page) => PageAudience;
   /** A job serves nobody, so its failure is what an outage is to a service. */
   readonly isJob?: (subject: string) => boolean;
   readonly onTold: (page: Page, text: string) => void;
@@ -82,6 +86,14 @@ export function withAccount(page: Page, account: Account): Page {
 const codeAtRoot = (cause: RootCause | undefined): string | undefined =>
   (cause?.code === 'cause.chain' && (cause.values?.cause as Coded | undefined)?.code) || cause?.code;
 
+const isFor = (channel: PageChannel, page: Pick<Page, 'audiences' | 'isWidening'>): boolean =>
+  isMeantFor(page, channel, channel.tracksAlerts === true);
+
+const asSent = ({ lastsWhile: _, isWidening: _widens, audiences, ...page }: Page): Page => ({
+  ...page,
+  ...describeAudience(audiences),
+});
+
 const paged = ({ key }: Page): JournalEntry => ({ kind: 'paged', key });
 
 function warningsOf(channel: PageChannel): readonly string[] {
@@ -119,8 +131,25 @@ export class Pager {
     if (!this.hasChannels || this.#ended) return;
     for (const { key, incident } of this.held())
       if (incident === page.incident && key !== page.key) journal.note({ kind: 'paged', key });
-    journal.commit({ kind: 'page', page: page.held || page.resolved ? page : { ...page, alertCode: this.#alertCodeOf(page) } });
+    const routing = page.held || page.resolved ? {} : { alertCode: this.#alertCodeOf(page), audiences: this.#audiencesOf(page) };
+    journal.commit({ kind: 'page', page: { ...page, ...routing } });
     this.begin();
+  }
+
+  #audiencesOf(page: Page): Page['audiences'] {
+    const { journal, audienceOf } = this.#options;
+    if (page.audiences !== undefined || audienceOf === undefined) return page.audiences;
+    const earlier = page.incident === page.subject ? undefined : journal.memory.unresolvedPages.get(page.incident);
+    // An earlier page without an audience has gone to all channels.
+    if (earlier !== undefined && earlier.held !== true && earlier.audiences === undefined) return undefined;
+    return withAudience(earlier?.audiences ?? [], audienceOf(page));
+  }
+
+  /** Returns the audiences of a further page, if a channel must hear that an open incident concerns more by now. */
+  widen({ audiences: earlier }: Page, present: PageAudience): Page['audiences'] {
+    const audiences = earlier && withAudience(earlier, present);
+    const isNews = (channel: PageChannel): boolean => isFor(channel, { audiences, isWidening: true });
+    return audiences !== earlier && this.#options.channels.some(isNews) ? audiences : undefined;
   }
 
   /** The first page of an incident decides. A notice has no incident, and stands alone. */
@@ -151,7 +180,8 @@ export class Pager {
     const { journal } = this.#options;
     for (const page of journal.memory.unresolvedPages.values()) {
       if (!isOver(page)) continue;
-      const { lastWords: _, rootCause: _cause, facts: _facts, isCorrection: _corrects, held, incident, subject, ...rest } = page;
+      const { lastWords: _, rootCause: _cause, facts: _facts, isCorrection: _corrects, isWidening: _widens, ...kept } = page;
+      const { held, incident, subject, ...rest } = kept;
       const end = { ...rest, ...endOf(incident, at), subject, text: text ?? `resolved: ${subject} is healthy again` };
       if (held !== true && this.hasChannels) this.page(end);
       else this.#drop(page, end);
@@ -252,7 +282,7 @@ export class Pager {
     this.#isRepeatDue = false;
     for (const channel of this.#options.channels.filter((each) => each.needsRepeats && !this.#paused.has(each))) {
       try {
-        for (const page of this.#openPages()) await channel.send(page);
+        for (const page of this.#openPages()) if (isFor(channel, { audiences: page.audiences })) await channel.send(asSent(page));
       } catch (error) {
         this.#pause(channel, retryAfterOf(error));
       }
@@ -282,8 +312,8 @@ export class Pager {
     for (const [index, channel] of this.#options.channels.entries()) {
       // Two channels may have the same name.
       const mark = `${page.key} ${index}`;
-      if (this.#told.has(mark) || (page.resolved && !(channel.resolved ?? isUsuallyTold))) continue;
-      const mayGo = !page.resolved || !this.#owesAlarm(page.incident, index);
+      if (this.#told.has(mark) || !isFor(channel, page) || (page.resolved && !(channel.resolved ?? isUsuallyTold))) continue;
+      const mayGo = !page.resolved || !this.#owesAlarm(page.incident, channel, index);
       if (mayGo && (await this.#sendTo(channel, page))) this.#told.add(mark);
       else all = false;
     }
@@ -291,11 +321,11 @@ export class Pager {
     return all;
   }
 
-  async #sendTo(channel: PageChannel, { lastsWhile: _, ...page }: Page): Promise<boolean> {
+  async #sendTo(channel: PageChannel, page: Page): Promise<boolean> {
     const { onTold } = this.#options;
     if (this.#paused.has(channel)) return false;
     try {
-      await channel.send(page);
+      await channel.send(asSent(page));
       // The journal of an agent that has stopped takes no more entries.
       if (this.#ended) return true;
       onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
@@ -312,8 +342,10 @@ export class Pager {
   }
 
   /** The end must not overtake the alarm, which would then stay open at the other end. */
-  #owesAlarm(incident: string, channel: number): boolean {
-    const waiting = [...this.#options.journal.memory.pages.values()];
-    return waiting.some((page) => page.incident === incident && !page.resolved && !this.#told.has(`${page.key} ${channel}`));
+  #owesAlarm(incident: string, channel: PageChannel, index: number): boolean {
+    const waiting = [...this.#options.journal.memory.pages.values()].filter(
+      (page) => page.incident === incident && !page.resolved,
+    );
+    return waiting.some((page) => isFor(channel, page) && !this.#told.has(`${page.key} ${index}`));
   }
 }

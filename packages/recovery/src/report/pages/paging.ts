@@ -43,7 +43,7 @@ interface Episode {
 export type Episodes = ReadonlyMap<string, Episode>;
 
 /** Clients fail now, so the page does not wait for the usual grace period. */
-const isUrgent = ({ outage, refusesWrites, failsClients }: HealthCondition): boolean =>
+export const isUrgent = ({ outage, refusesWrites, failsClients }: HealthCondition): boolean =>
   (outage ?? refusesWrites ?? failsClients) === true;
 /** A path still looks closed for a moment after an outage, so it does not continue that episode. */
 const outageKey = ({ id, failsClients, refusesWrites }: HealthCondition): string =>
@@ -54,7 +54,7 @@ const isLossInSeries = ({ kind, state, unsteady }: HealthCondition): boolean =>
 const lastingKey = (condition: HealthCondition): string => (isLossInSeries(condition) ? `${condition.id} lost` : condition.id);
 export const episodeOf = (episodes: Episodes, condition: HealthCondition): Episode | undefined =>
   episodes.get(isUrgent(condition) ? outageKey(condition) : lastingKey(condition));
-const isPageable = ({ state, expected }: HealthCondition): boolean => state !== 'ok' && expected !== true;
+export const isPageable = ({ state, expected }: HealthCondition): boolean => state !== 'ok' && expected !== true;
 
 export interface Situation {
   readonly now: Millis;
@@ -176,6 +176,10 @@ function causeOf(condition: HealthCondition, all: readonly HealthCondition[]): s
   const found = root.rootCause ?? all.find(({ causedBy, rootCause }) => causedBy === root.id && rootCause?.chain)?.rootCause;
   return found?.sharedKey ?? outsideServiceOf(root) ?? root.id;
 }
+
+/** Whether it has lasted as long as an outage must before it is paged. */
+export const isLasting = (condition: HealthCondition, episodes: Episodes, now: Millis): boolean =>
+  isPageable(condition) && now - (episodeOf(episodes, condition)?.since ?? now) >= OUTAGE_GRACE_MS;
 
 /** Returns the other components that a page about this one speaks for. */
 export function effectsOf(own: HealthCondition | undefined, all: readonly HealthCondition[]): readonly HealthCondition[] {

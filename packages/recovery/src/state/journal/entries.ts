@@ -54,6 +54,12 @@ export interface Halt extends Coded {
 }
 
 /** A message to a human about an incident. */
+/** What channels choose their pages by. */
+export interface PageAudience {
+  readonly severity: 'critical' | 'warning';
+  readonly components: readonly string[];
+}
+
 export interface Page {
   /** The key identifies the incident and its turn, and is the same when a page is repeated. */
   readonly key: string;
@@ -84,6 +90,16 @@ export interface Page {
   readonly conditions?: readonly string[];
   /** It reports that the store or a service serves nobody. */
   readonly outage?: true;
+  /** `critical` means that users fail or data are at risk now. Channels get these three fields in the place of `audiences`. */
+  readonly severity?: PageAudience['severity'];
+  /** The components that its incident has concerned so far. */
+  readonly components?: readonly string[];
+  /** An earlier page of this incident was only a warning. */
+  readonly wasWarning?: true;
+  /** Those of all pages of its incident, ending with its own. */
+  readonly audiences?: readonly PageAudience[] | undefined;
+  /** Its only news is its audience, so it goes to the channels that have not heard of the incident. */
+  readonly isWidening?: true;
   /** It is not sent while another page may cover its cause. No channel ever gets this field. */
   readonly held?: true;
   /** It does not end while its subject is in this state, although that counts as well. No channel gets this field either. */

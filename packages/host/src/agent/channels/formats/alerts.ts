@@ -2,7 +2,7 @@
 // nor the verdict, because these may differ between the page that opens it and the one that ends it.
 import { createHash } from 'node:crypto';
 import type { Millis } from '@reknit/base';
-import { fieldsOf, type Page, type PageFormat, unconfirmedBy } from './format.js';
+import { fieldsOf, isNotice, type Page, type PageFormat, severityOf, unconfirmedBy } from './format.js';
 import { messageFor, textWithFacts, withoutMarkup } from './message.js';
 
 const SUMMARY_BYTES_MAX = 1024;
@@ -17,9 +17,6 @@ const TEST_LIFETIME_MS: Millis = 5 * 60_000;
 /** Alertmanager ignores an end that lies in its future, so the end is dated back by as much as this clock may be ahead. */
 const CLOCK_AHEAD_MS_MAX: Millis = 60_000;
 
-/** A notice, such as that of an expiring certificate, has no incident, belongs to its host, and has no end. */
-const isNotice = ({ incident, subject }: Page): boolean => incident === subject;
-const severityOf = (page: Page): string => (isNotice(page) ? 'warning' : 'critical');
 const summaryOf = ({ text, ...page }: Page): string =>
   textWithFacts(
     { ...page, text: text.includes(page.subject) ? text : `${page.subject}: ${text}` },
@@ -72,7 +69,10 @@ export const alertmanager: PageFormat = {
       startsAt: isoTime(Math.min(page.at, now, endsAt)),
       endsAt: isoTime(endsAt),
     };
-    return { body: [alert] };
+    if (page.wasWarning !== true) return { body: [alert] };
+    // The severity is a label, so the warning is another alert, which has to end.
+    const endedAt = isoTime(now - CLOCK_AHEAD_MS_MAX);
+    return { body: [alert, { ...alert, labels: { ...alert.labels, severity: 'warning' }, startsAt: endedAt, endsAt: endedAt }] };
   },
   refusal: (answer) =>
     answer.trim() === '' || fieldsOf(answer).status === 'success' ? undefined : unconfirmedBy('Alertmanager'),

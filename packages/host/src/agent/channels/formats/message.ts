@@ -1,12 +1,13 @@
 // Writes a page as plain text for people. Any part of it may quote a log, and so whatever a stranger has made a program print.
 import { accountRows } from '@reknit/recovery/account';
-import type { Page } from './format.js';
+import { type Page, severityOf } from './format.js';
 
 /** More would leave each line too little room in the shortest format. The base facts come on top. */
 const EVIDENCE_MAX = 3;
 /** The text of a JSON page, and the title of an alert, end with this many base facts, and with the changes. */
 const FACTS_IN_TEXT_MAX = 4;
 const FACTS_IN_TEXT_BYTES_MAX = 900;
+const TITLE_BYTES_MAX = 120;
 const ELLIPSIS = '…';
 export const ZERO_WIDTH_SPACE = '\u200b';
 
@@ -51,12 +52,17 @@ function wayBackOf({ text, rootCause }: Page, bytesMax: number, quote: (text: st
 
 const capitalised = (word: string): string => word.charAt(0).toUpperCase() + word.slice(1);
 
+/** The first line of a message, and the subject of an e-mail. */
+export function titleOf(page: Page): string {
+  const state = page.resolved ? 'resolved' : page.outage ? 'outage' : severityOf(page) === 'warning' ? 'warning' : 'page';
+  return truncate(oneLine(`Reknit ${state}: ${page.subject}`), TITLE_BYTES_MAX);
+}
+
 /** The text and the log share the room that the short lines leave, so the command to type is never pushed out. */
 export function messageFor(page: Page, bytesMax: number, quote: (text: string) => string): string {
   const line = (label: string, text: string | undefined, room: number): string =>
     text === undefined ? '' : `${truncate(label + quote(oneLine(text)), Math.floor(room) - 1)}\n`;
-  const state = page.resolved ? 'resolved' : page.outage ? 'outage' : 'page';
-  const head = line(`Reknit ${state}: `, page.subject, bytesMax / 10);
+  const head = line('', titleOf(page), bytesMax / 10);
   const foot = [
     line('Host: ', page.host, bytesMax / 10),
     line('Incident: ', page.incident, bytesMax / 10),
