@@ -51,8 +51,8 @@ const tool = (name: string, ...words: readonly string[]): string =>
   }).trim();
 const bySocket = ({ data, self }: Instance, text: string, directory = `${data}.reknit`): string =>
   tool('psql', '-XAt', '-h', directory, '-p', `${self.port}`, '-U', 'postgres', '-c', text);
-const problems = async ({ driver }: Pick<Instance, 'driver'>, level?: number): Promise<string> =>
-  (await driver.inspect!({ ...call, level })).problems.join('\n');
+const problems = async ({ driver }: Pick<Instance, 'driver'>): Promise<string> =>
+  (await driver.inspect!(call)).problems.join('\n');
 
 /** Inspects, as the agent does every few seconds, until the value is as expected. */
 const afterInspections = <Value>(instance: Instance, read: () => Value) => eventually(() => problems(instance).then(read));
@@ -190,7 +190,7 @@ describe('access', () => {
     await b.catchUp(a);
   });
 
-  test('the lines for older agents stay until all are upgraded and no replica needs them, and never return', async () => {
+  test('the lines for older agents stay until no replica needs them, and never return', async () => {
     await a.sql(
       'drop owned by reknit_agent, reknit_replication; drop role reknit_agent; create schema reknit create table write_check ()',
     );
@@ -199,17 +199,15 @@ describe('access', () => {
     for (const each of [a, b]) {
       fs.rmSync(`${each.data}.reknit/access.json`);
       each.reopen();
-      expect(await problems(each, 5)).toBe('');
-      expect(await logIn(each, 'postgres', HOST)).toBe('admitted');
     }
     const peers = a.peers.map((peer) => ({ ...peer, address: '::1' }));
-    expect(await problems({ driver: driverWith(a, { peers }) }, 6)).toContain(`a replica connects from ${HOST}`);
-    await problems(b, 6);
+    expect(await problems({ driver: driverWith(a, { peers }) })).toContain(`a replica connects from ${HOST}`);
+    await problems(b);
     for (const each of [a, b]) expect(await logIn(each, 'reknit_replication', ELSEWHERE)).toBe('admitted');
     for (const each of [a, b]) {
       await afterInspections(each, () => logIn(each, 'reknit_replication', ELSEWHERE)).toContain('no pg_hba.conf entry');
       each.reopen();
-      await problems(each, 5);
+      await problems(each);
       expect(await logIn(each, 'postgres', HOST)).toContain('rejects');
     }
     expect(bySocket(a, "select to_regnamespace('reknit') is null")).toBe('t');

@@ -1,11 +1,10 @@
 // A real Redis primary with one replica, set up with the epochs and clearances that the engine gives.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { newestLevel } from '@reknit/base';
 import { expect } from 'vitest';
 import { call, PATIENCE, type RedisInstance, redisInstances } from './redis-instances.js';
 
-const inEpoch = (epoch: number) => ({ ...call(), epoch, level: newestLevel() });
+const inEpoch = (epoch: number) => ({ ...call(), epoch });
 export const extentOf = async (instance: RedisInstance) => (await instance.observe()).extent!;
 export const logOf = ({ data }: RedisInstance) =>
   join(data, 'appendonlydir', readdirSync(join(data, 'appendonlydir')).findLast((name) => name.includes('incr'))!);

@@ -52,8 +52,8 @@ export { formsOf, isPathOrAddress, type KnownSecret } from './known-secrets.js';
 export {
   FEATURES,
   type Feature,
-  FIRST_LEVEL,
   FIRST_RELEASED_LEVEL,
+  FLOOR_LEVEL,
   FORMATS,
   type Format,
   type FormatSince,

@@ -1,5 +1,5 @@
 // One keyspace: revision logic over layers of recent versions in memory, over durable pages. See types.ts for the contract.
-import { assert, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
+import { assert, crc32c, FLOOR_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
 import { ChangeScan } from './change-scan.js';
 import { CompactionJob } from './compaction/compaction-job.js';
 import { Deletion } from './deletion.js';
@@ -97,7 +97,7 @@ class PagedKeySpace implements KeySpace {
     this.#salt = salt;
     this.#overlayBytesMax = options.overlayBytesMax ?? OVERLAY_BYTES_MAX * (options.memoryShare ?? 1);
     this.#flushBytes = () => options.flushBytes ?? flushBytesFor(this.#keys, options.memoryShare);
-    this.#level = options.level ?? (() => FIRST_LEVEL);
+    this.#level = options.level ?? (() => FLOOR_LEVEL);
     this.#pages = opened.pages;
     this.#stored = opened.stored;
     this.#compacted = {

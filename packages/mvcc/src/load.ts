@@ -6,7 +6,7 @@
 //
 // Superseded versions at or below the compact revision are left to the next physical compaction. The pass notes where the first of
 // them was superseded, so that the compaction need not look at what is older.
-import { assert, copyOf, crc32c, FIRST_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
+import { assert, copyOf, crc32c, FLOOR_LEVEL, formatAt, toBinaryString, utf8Encode } from '@reknit/base';
 import { builderOf } from './batch-builder.js';
 import { INSTALLED, LEASE_ITSELF, leaseRowWrite } from './leases/lease-rows.js';
 import { compactedWrite, stateWrite } from './meta.js';
@@ -139,7 +139,7 @@ class Loader {
     }
     yield this.#leaseWrites();
     const state = { position, revision, compactRevision, keys: this.keys, flush: INSTALLED, configuration };
-    const format = formatAt('state', FIRST_LEVEL);
+    const format = formatAt('state', FLOOR_LEVEL);
     yield [compactedWrite(this.#compacted, this.#salt), stateWrite({ format, ...state }, this.#salt)];
   }
 

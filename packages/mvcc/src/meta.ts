@@ -6,7 +6,7 @@ import {
   copyOf,
   crc32c,
   EMPTY_BYTES,
-  FIRST_LEVEL,
+  FLOOR_LEVEL,
   formatAt,
   newestFormat,
   utf8Encode,
@@ -44,7 +44,7 @@ export interface StoredState {
 
 /** The state of a keyspace that has applied nothing yet. */
 export const emptyState = (branch: string): StoredState => ({
-  format: formatAt('state', FIRST_LEVEL),
+  format: formatAt('state', FLOOR_LEVEL),
   position: { branch, epoch: 0, index: 0, round: 0 },
   revision: FIRST_REVISION,
   compactRevision: NEVER_COMPACTED,

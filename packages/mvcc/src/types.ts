@@ -278,7 +278,7 @@ export interface KeySpaceOptions {
   readonly memoryShare?: number;
   /** The cache of where keys are stored stops growing at this many slots of 12 bytes. Default 2^19. */
   readonly cachedKeysMax?: number | undefined;
-  /** Returns the cluster's level, which decides the format of a flush. The default is the first level. */
+  /** Returns the cluster's level, which decides the format of a flush. The default is the floor. */
   readonly level?: () => number;
 }
 

@@ -4,7 +4,7 @@ import { assignNames } from '../src/cluster/databases/assign-names.js';
 
 const listed = (hosts: string | string[], ports: number[] = []) =>
   [...hosts].map((host, at) => ({ component: 'db', host, number: at + 1, port: ports[at] ?? 5432 }));
-const knows = (host: string, declared, rest = {}) => ({ host, declared, names: [], isUpgraded: true, ...rest });
+const knows = (host: string, declared, rest = {}) => ({ host, declared, names: [], ...rest });
 const textOf = (names) => names.map(({ host, number }) => `${host}${number}`).join(' ');
 
 test('through any series of lists, a host that stays keeps its number, and no number is given twice', async () => {
@@ -35,12 +35,6 @@ test('ports stay with their hosts, unless the list lacks one of them', () => {
   expect(portsOf(listed('cab', [1, 2, 3]))).toEqual([3, 1, 2]);
   expect(portsOf(listed('bcd', [1, 2, 3]))).toEqual([2, 3, 1]);
   expect(portsOf(listed('abc', [2, 3, 4]))).toEqual([2, 3, 4]);
-});
-
-test('before the upgrade is finished, a host may be replaced in its position, but none may move', () => {
-  const known = [knows('b', listed('abc'), { isUpgraded: false })];
-  expect(textOf(assignNames(listed('dbce'), known))).toBe('d1 b2 c3 e4');
-  expect(() => assignNames(listed('bc'), known)).toThrow(/moves host b from position 2 .* reknit upgrade finish/);
 });
 
 test('two hosts that run an instance of one name are refused until one is taken out', () => {

@@ -68,6 +68,13 @@ test('a stopped host with data starts as it is, and is upgraded in its turn', ()
   expect(plan({ isActive: false, builds })).toMatchObject({ program: 'upgrade', starts: true, restarts: true });
 });
 
+test('a fleet before 0.7.0 gets the new version at its start, but only if no host runs the older one', () => {
+  const stopped = { isActive: false, builds: { current: { id: 'old', version: '0.6.0' } } };
+  const programWith = (ofB: Partial<HostFacts>) => plan(stopped, DEPLOYED, {}, ofB).program;
+  expect([stopped, {}, { ...stopped, hasProcesses: true }].map(programWith)).toEqual(['install', 'install', 'upgrade']);
+  expect(plan(stopped, DEPLOYED, {}, stopped)).toMatchObject({ starts: true, restarts: false, problems: [] });
+});
+
 test.each<[RegExp, ...Parameters<typeof plan>]>([
   [/Linux on riscv64/, { arch: 'riscv64' }],
   [/is arm64, and the tarball is for x64/, { arch: 'arm64' }],
@@ -99,13 +106,6 @@ test.each<[RegExp, ...Parameters<typeof plan>]>([
 test('a declaration moves between files although it refers to an anchor outside it', () => {
   const merged = withDeclarationOf('data: &place /srv\nbackup: *place', 'pages: &none []\nmetrics: *none');
   expect(valuesOf(merged)).toEqual({ metrics: [], backup: '/srv' });
-});
-
-test('the hosts of a fleet with a proxy keep their positions until the upgrade is finished', () => {
-  const yaml = `${SETTINGS}components: { db: { driver: redis, data: /db, ports: 6379, replication: { proxy: 6400 } } }\n`;
-  const reordered = yaml.replace(/( +a: .*\n)( +b: .*\n)/, '$2$1').replace('7401', '7500');
-  const problems = (keepsNames: boolean) => plan({ yaml, keepsNames }, reordered).problems;
-  expect([problems(false), problems(true)]).toEqual([[expect.stringMatching(/moves host a from position 1/)], []]);
 });
 
 test('the unit is ordered after each possible mount of the declared data, and requires none of them', () => {

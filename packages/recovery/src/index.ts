@@ -25,7 +25,6 @@ export {
   originOf,
   withGeneration,
 } from './databases/replication/generation.js';
-export { isShortLease } from './databases/replication/lease.js';
 export { isClearedBy } from './databases/replication/overwrite.js';
 export { decodeRoleRecord, recordKey as roleRecordKey } from './databases/replication/record.js';
 export { isStoppedPrimary } from './databases/replication/resume.js';

@@ -91,8 +91,14 @@ export class StoreMember {
     this.self = self;
     this.slices = new Slices(runtime.clock, options.memoryShare);
     this.bootId = toHex(runtime.random.bytes(8));
-    const own = { self: self.nodeId, incarnation: directory.identity.incarnation, bootId: this.bootId, secret: options.secret };
-    const links = new PeerLinks(runtime, peerDirectoryOf(membership, own), {
+    const own = {
+      self: self.nodeId,
+      incarnation: directory.identity.incarnation,
+      bootId: this.bootId,
+      secret: options.secret,
+      level,
+    };
+    const links = new PeerLinks(runtime, peerDirectoryOf(membership, directory, own), {
       onFrame: (from) => this.#clock.heard(from),
       onPart: (from, kind, reader, fresh) => this.#onPart(from, kind, reader, fresh),
       onUp: (peer) => this.#onPeerUp(peer),
@@ -121,6 +127,7 @@ export class StoreMember {
       ...common,
       self,
       links,
+      diskSpace,
       levelOf: (node) => (node === self.nodeId ? level : monitor.levelOf(node)),
       member: this,
       ownTime: () => this.#clock.own,
@@ -147,7 +154,6 @@ export class StoreMember {
       scrubber: this.scrubber,
       links,
       diskSpace,
-      level: usedLevel,
       fail: (error) => this.fail(error),
     });
     this.#readiness = new Readiness({
@@ -363,7 +369,7 @@ export class StoreMember {
       diskSpace: this.diskSpace,
       damage: this.scrubber,
       forks: this.forks,
-      levelUsedBy: (peer) => this.#monitor.levelUsedBy(peer),
+      usesFloor: (peer) => this.#monitor.usesFloor(peer),
       ownTime: () => this.#clock.own,
     };
   }

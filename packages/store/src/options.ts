@@ -146,6 +146,8 @@ export interface MemberOptions {
   readonly processorTime?: () => Millis;
   /** Hashes a snapshot of about this size. The default is written in JavaScript, and several times slower than the platform's. */
   readonly createSha256?: (bytes: number) => Sha256;
+  /** Writes the snapshot that precedes the rise of a level below the floor. It must not block the member. Without it none is saved. */
+  readonly saveSnapshot?: (path: string, chunks: Iterable<Uint8Array>, done: (error: unknown) => void) => void;
   /** The URLs of the listeners that serve one keyspace each, by keyspace. */
   readonly advertiseKeyspaceUrls?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The replicas of a member that has been unreachable for this long are rebuilt on others. The default is five minutes. */

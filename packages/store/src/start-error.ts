@@ -21,6 +21,7 @@ export type StartErrorCode =
   | 'state-rebuild'
   | 'unsafe-recovery'
   | 'version-too-old'
+  | 'older-peers'
   | 'wrong-secret'
   | 'tls'
   | 'insecure-address';

@@ -1,6 +1,6 @@
 // What the proof of the cluster's secret opens, and how peers change their secret.
 
-import { challengeIn, derivedSecret, PROOF_HEADER, PROOF_OFFER, utf8Encode } from '@reknit/base';
+import { challengeIn, derivedSecret, newestLevel, PROOF_HEADER, PROOF_OFFER, utf8Encode } from '@reknit/base';
 import { AlarmAction, AlarmType, createRangeRequest, createTxnRequest } from '@reknit/etcd-api';
 import { describe, expect, test } from 'vitest';
 import { deleting } from '../src/api/concurrency/inner-calls.js';
@@ -192,14 +192,10 @@ describe('a member that has not applied `auth enable`', () => {
 });
 
 describe('auth enable', () => {
-  test('is refused while an older agent lives', () => {
-    expect(enable(withRoot({}, 3))).toMatch(/cannot prove the cluster secret.*agent of a; start the new version/);
-  });
-
   test('is refused where agents would be left with a derived secret', () => {
-    expect(enable(withRoot({ secret: DERIVED }, 4))).toMatch(/locked out.*--secret-file/);
+    expect(enable(withRoot({ secret: DERIVED }, newestLevel()))).toMatch(/locked out.*--secret-file/);
     expect(enable(withRoot({ secret: DERIVED, supervised: true }))).toMatch(/locked out/);
-    expect(enable(withRoot({}, 4))).toBeUndefined();
+    expect(enable(withRoot({}, newestLevel()))).toBeUndefined();
   });
 });
 

@@ -166,7 +166,8 @@ function impostor(made: TestCluster): { send: (parts: (writer: ByteWriter) => vo
       const answer = decodeHandshake(frame);
       if (answer?.kind === 'welcome') welcome = true;
       if (answer?.kind !== 'challenge') return;
-      session.send([encodeHandshake({ kind: 'proof', proof: prove(SECRET, 'dialer', hello, answer.introduction) })]);
+      const proof = prove(SECRET, 'dialer', hello, answer.introduction);
+      session.send([encodeHandshake({ kind: 'proof', proof, level: member.level })]);
     },
     onClose: () => {
       ended = true;

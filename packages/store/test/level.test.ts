@@ -1,6 +1,5 @@
-// A rolling upgrade: what came with a newer version is used once all members speak it, and never taken back.
-import { FIRST_LEVEL, newestLevel } from '@reknit/base';
-import { AlarmAction, AlarmType } from '@reknit/etcd-api';
+// The level of a new cluster, and that it is never taken back.
+import { FLOOR_LEVEL, newestLevel } from '@reknit/base';
 import { expect, it } from 'vitest';
 import { levelOf } from '../src/cluster/level.js';
 import { change } from './support/changes.js';
@@ -8,7 +7,7 @@ import { callsOf } from './support/etcd-calls.js';
 import { TestCluster, type TestMember } from './support/test-cluster.js';
 
 const LEVEL = newestLevel();
-const OLD = { level: FIRST_LEVEL };
+const OLD = { level: FLOOR_LEVEL };
 
 const levelAt = ({ member }: TestMember): number => levelOf(member.reconfiguration.applied);
 
@@ -19,30 +18,9 @@ const everywhere = (cluster: TestCluster): boolean => cluster.members.every((eac
 it('A new cluster of one version uses all that it has at once, and says its version then, as etcd does', () => {
   const cluster = new TestCluster(3);
   for (const member of cluster.members) member.start();
-  expect(versionAt(cluster.members[0]!)).toMatchObject({ etcdcluster: 'not_decided' });
+  expect(versionAt(cluster.members[0]!)).toMatchObject({ etcdcluster: 'not_decided', reknit: { level: LEVEL } });
   cluster.until(() => cluster.members.every(({ ready }) => ready) && everywhere(cluster), 'the level is in use');
   expect(versionAt(cluster.leader())).toMatchObject({ etcdcluster: '3.7.0', reknit: { level: LEVEL, knows: LEVEL } });
-});
-
-it('A rolling upgrade ends before anything new is used, and may be taken back until then', () => {
-  const cluster = new TestCluster(3, OLD).started();
-  const [first, second, last] = cluster.members as [TestMember, TestMember, TestMember];
-  const upgrade = (member: TestMember, options: { readonly level?: number }): void => {
-    member.restart(options);
-    cluster.until(() => member.ready, 'it is back');
-  };
-  for (const member of [first, second]) upgrade(member, { level: LEVEL });
-  cluster.run(2000);
-  expect(cluster.members.map(levelAt)).toEqual([1, 1, 1]);
-  const alarm = { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE };
-  expect(callsOf(cluster, first).alarm(alarm).failure?.message).toMatch(/upgrade them first/);
-  upgrade(second, OLD);
-  upgrade(last, { level: LEVEL });
-  cluster.run(2000);
-  expect(cluster.members.map(levelAt)).toEqual([1, 1, 1]);
-  upgrade(second, { level: LEVEL });
-  cluster.until(() => everywhere(cluster), 'the level is raised');
-  expect(callsOf(cluster, first).alarm(alarm).failure).toBeUndefined();
 });
 
 it('A version that does not know what a cluster uses is refused, whether it was a member before or joins', () => {
@@ -52,7 +30,7 @@ it('A version that does not know what a cluster uses is refused, whether it was 
   const back = cluster.follower();
   back.restart(OLD);
   expect(back.failures.join()).toContain(
-    `uses level ${LEVEL} of Reknit's formats, this version knows up to ${FIRST_LEVEL}; use the Reknit version`,
+    `uses level ${LEVEL} of Reknit's formats, this version knows up to ${FLOOR_LEVEL}; use the Reknit version`,
   );
   const newcomer = cluster.newcomer('n4', OLD);
   newcomer.start();

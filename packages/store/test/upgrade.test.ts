@@ -1,6 +1,6 @@
 // A rolling upgrade to a version with formats of its own, which are made up here: nobody writes them before the cluster's level has
 // risen, and until then the older version can be started again.
-import { ByteWriter, FIRST_RELEASED_LEVEL, FORMATS, formatAt, utf8Encode } from '@reknit/base';
+import { ByteWriter, FORMATS, formatAt, utf8Encode } from '@reknit/base';
 import { createPutRequest, encodePutRequest } from '@reknit/etcd-api';
 import { beforeEach, expect, it } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
@@ -61,6 +61,9 @@ function logFormatsOf({ member }: TestMember): ReadonlySet<number> {
   });
   return new Set(formats);
 }
+
+const rise = (now: Configuration, participants: readonly UpgradeParticipant[]): number | undefined =>
+  risesTo(now, { own: NEXT, participants, isFleet: false });
 
 const finish = (cluster: TestCluster, asked = cluster.leader()): unknown => {
   const outcome = change(cluster, asked, { kind: 'finish-upgrade' });
@@ -135,7 +138,7 @@ it('A new kind of part or operation cannot be written before the level has risen
   );
 });
 
-it('Without an operator the level rises on one host, in a new cluster, and up to that of the first release', () => {
+it('Without an operator the level rises on one host and in a new cluster', () => {
   const at = (host: string, level?: number): Configuration => {
     const members = [2380, 2390].map((port) => ({
       id: `${port}`,
@@ -148,14 +151,13 @@ it('Without an operator the level rises on one host, in a new cluster, and up to
   const speak = (...levels: readonly (number | undefined)[]): readonly UpgradeParticipant[] =>
     levels.map((level) => ({ kind: 'member', name: 'n', level }));
   const agent = { kind: 'agent', name: 'agent', level: NEXT } as const;
-  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), agent], false)).toBe(NEXT);
-  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, level: RELEASED }], false)).toBeUndefined();
-  expect(risesTo(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, host: 'b' }], false)).toBeUndefined();
-  expect(risesTo(at('127.0.0.1', RELEASED), speak(NEXT, undefined), false)).toBeUndefined();
-  expect(risesTo(at('10.0.0.1', RELEASED), speak(NEXT, NEXT), false)).toBeUndefined();
-  expect(risesTo(at('127.0.0.1.example.com', RELEASED), speak(NEXT, NEXT), false)).toBeUndefined();
-  expect(risesTo(at('10.0.0.1'), speak(NEXT, NEXT), false)).toBe(NEXT);
-  expect(risesTo(at('10.0.0.1', 1), speak(NEXT, NEXT), false)).toBe(FIRST_RELEASED_LEVEL);
+  expect(rise(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), agent])).toBe(NEXT);
+  expect(rise(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, level: RELEASED }])).toBeUndefined();
+  expect(rise(at('127.0.0.1', RELEASED), [...speak(NEXT, NEXT), { ...agent, host: 'b' }])).toBeUndefined();
+  expect(rise(at('127.0.0.1', RELEASED), speak(NEXT, undefined))).toBeUndefined();
+  expect(rise(at('10.0.0.1', RELEASED), speak(NEXT, NEXT))).toBeUndefined();
+  expect(rise(at('127.0.0.1.example.com', RELEASED), speak(NEXT, NEXT))).toBeUndefined();
+  expect(rise(at('10.0.0.1'), speak(NEXT, NEXT))).toBe(NEXT);
 });
 
 it.each([
@@ -177,9 +179,9 @@ it('A member that cannot read the records of the agents reports the damage and d
   const victim = cluster.leader('_system');
   victim.changeStored('_system', 'agent of a');
   expect(finish(cluster, victim)).toMatch(/records of the agents are damaged/);
-  const { reconfiguration, rot } = victim.member;
-  const withoutOperator = { ...reconfiguration.applied!, level: undefined };
-  expect(risesTo(withoutOperator, reconfiguration.participants(withoutOperator), false)).toBeUndefined();
-  expect(rot).toEqual([expect.stringContaining('keyspace _system')]);
+  const { reconfiguration, damage } = victim.member;
+  const withoutOperator = { ...reconfiguration.applied!, level: 9 };
+  expect(rise(withoutOperator, reconfiguration.participants(withoutOperator))).toBeUndefined();
+  expect(damage).toEqual([expect.stringContaining('keyspace _system')]);
   expect(levelsIn(cluster)).toEqual([RELEASED, RELEASED, RELEASED]);
 });

@@ -1,6 +1,6 @@
 // Opening: read everything, refuse or recover, write the last batch again into a new segment, and only then let the log
 // be used. When it is refused, not a byte on disk has changed.
-import { assert, FIRST_LEVEL, utf8Encode } from '@reknit/base';
+import { assert, FLOOR_LEVEL, utf8Encode } from '@reknit/base';
 import type { Disk, DiskFile, Runtime } from '@reknit/runtime';
 import { readCloseMark } from './close-mark.js';
 import { batchBytes, bodyStart } from './format/batch-header.js';
@@ -101,7 +101,7 @@ function withDefaults(options: WalOptions): Required<WalOptions> {
   assert(segmentBytes % SECTOR_BYTES === 0, 'a segment is made of whole sectors', () => segmentBytes);
   assert(segmentBytes >= SEGMENT_BYTES_MIN && segmentBytes <= SEGMENT_BYTES_MAX, 'a segment has a sane size', () => segmentBytes);
   assert(utf8Encode(incarnation).length <= INCARNATION_BYTES_MAX, 'an incarnation fits the header', () => incarnation);
-  const { onSynced = () => undefined, level = () => FIRST_LEVEL, claimedBytes = () => 0 } = options;
+  const { onSynced = () => undefined, level = () => FLOOR_LEVEL, claimedBytes = () => 0 } = options;
   return { ...options, segmentBytes, cacheBytes, onSynced, level, claimedBytes };
 }
 

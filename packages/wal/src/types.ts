@@ -113,7 +113,7 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   /** Bytes of recent payloads kept in memory per node for followers that are a little behind, in about 4096 entries at most. Default 8 MiB. */
   readonly cacheBytes?: number;
-  /** Returns the cluster's level, which decides the format of a new segment. The default is the first level. */
+  /** Returns the cluster's level, which decides the format of a new segment. The default is the floor. */
   readonly level?: () => number;
   /** Returns the free bytes that other writes under way count on. The next segment leaves them alone. */
   readonly claimedBytes?: () => number;
@@ -170,7 +170,7 @@ export interface Wal {
   beginEpoch(identity: LogIdentity, start: number, durable: () => void): void;
   /**
    * Removes a group with its entries and its hard state. It leaves `groups` at once, and after a crash it may be back until
-   * `durable` has been called. Versions below cluster level 5 cannot open a log that holds this record.
+   * `durable` has been called.
    */
   dropGroup(group: GroupId, durable: () => void): void;
   /**

@@ -89,10 +89,4 @@ export const SLEEP_MUTANTS: readonly Mutant[] = [
       replace: "if (this.#status.role === 'leader' && this.isQuiet()) return waiter.ready();\n    this.#reads.submit(",
     },
   ),
-  mutant(
-    'lists-below-their-level',
-    'no shard sleeps beside an older member',
-    'A member sends its lists before every member can read them.',
-    { file: SLEEP, find: "if (!speaks(level(), 'sleeping-shards')) return;", replace: '' },
-  ),
 ];

@@ -1,5 +1,6 @@
 // Declares `reknit upgrade`. Its code is loaded when it runs.
 
+import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { duration } from '../flag-values.js';
 
@@ -19,6 +20,9 @@ In a fleet (use the reknit command of the newer version):
   4. reknit upgrade finish   enables the new formats. From then on older versions are refused.
 
 A cluster without a fleet whose members all reach each other on the loopback finishes by itself.
+
+The running version must be 0.7.0 or newer, and its own upgrade must be finished. From an older one, go through 0.7.0, or stop all
+members and agents and start them with this version.
 
 Examples:
   $ reknit upgrade
@@ -40,6 +44,8 @@ export function addUpgrade(program: ReknitCommand): void {
     .option('-y, --yes', 'with --run, do not ask before a restart that interrupts the store')
     .confirmsLoss()
     .option('--check', 'only test whether this version can fence a database here, and whether a restart of this host loses data')
+    // `reknit install` asks this before it changes a host, also one that has no database to fence.
+    .addOption(new Option('--check-level').hideHelp())
     .option('--back', 'return to the older version')
     .option('--snapshot <file>', 'where to save the snapshot (default: ./before-upgrade-TIME.db)')
     .option(
@@ -53,6 +59,7 @@ export function addUpgrade(program: ReknitCommand): void {
     .runs(async (word: string | undefined, options) => {
       if (word !== undefined) return upgrade.error(`there is no "reknit upgrade ${word}"; there is  reknit upgrade finish`);
       const commands = await import('./upgrade.js');
+      if (options.checkLevel === true) return commands.checkLevel();
       const { check, confirm, data: _, ...others } = options;
       if (check === true)
         return Object.keys(others).length === 0

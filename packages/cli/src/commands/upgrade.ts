@@ -11,6 +11,7 @@ import {
   finishUpgrade,
   type Host,
   hasMembers,
+  requireFloor,
   rollUpgrade,
   singleMachine,
   type UpgradeOptions,
@@ -23,7 +24,14 @@ import { jsonDocument } from '../output/json.js';
 import { createTerminal, stepPrinter, succeed, terminalFor } from '../output/terminal.js';
 import { ownVersion } from '../version.js';
 
-export const isAnythingToUpgrade = async (): Promise<boolean> => singleMachine() !== undefined || (await hasMembers());
+/** Agents on another etcd are upgraded by hand, so only their level is checked. @throws OperationError */
+export async function isAnythingToUpgrade(): Promise<boolean> {
+  if (singleMachine() !== undefined || (await hasMembers())) return true;
+  await requireFloor();
+  return false;
+}
+
+export const checkLevel = (): Promise<number> => requireFloor().then(() => EXIT.ok);
 
 type UpgradeFlags = QueryOptions &
   ConfirmFlag &
@@ -65,6 +73,7 @@ async function requireLosslessRestart(dataDir: string, host: string, confirm: Co
 }
 
 export async function check({ confirm }: ConfirmFlag): Promise<number> {
+  await requireFloor();
   const failure = await checkMachine();
   if (failure !== undefined) throw new OperationError(failure, 'correct that before you upgrade a host with such a database');
   succeed(terminalFor({}), 'nothing on this machine keeps the new version from fencing a database');

@@ -121,7 +121,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<LocalC
   }
 }
 
-/** The first keyspace waits for the new cluster's level, which on a busy machine can outlast a call's default time-out. */
+/** On a busy machine the first keyspace of a new cluster can outlast a call's default time-out. */
 const CREATED_WITHIN_MS = 60_000;
 
 async function createKeyspaces(cluster: LocalCluster, { keyspaces = {} }: ClusterOptions): Promise<void> {

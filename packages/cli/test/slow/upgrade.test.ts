@@ -4,10 +4,9 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { FIRST_RELEASED_LEVEL } from '@reknit/base';
+import { FIRST_RELEASED_LEVEL, FLOOR_LEVEL } from '@reknit/base';
 import { createClient } from '@reknit/client';
 import { createExistingEtcdClient } from '@reknit/drivers';
-import { openSnapshotFile, verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { nextFormats } from '../../../../tests/support/next-formats.js';
 import { capture } from '../../../../tests/support/output.js';
@@ -15,7 +14,6 @@ import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
 import type { SupervisedCluster } from '../../../operations/src/cluster/start/supervised-cluster.js';
 import { rollUpgrade, TIMEOUT_MS } from '../../../operations/src/upgrade/roll.js';
-import { saveByRange } from '../../../operations/src/upgrade/save-data.js';
 import { CliError } from '../../src/cli-error.js';
 import { startCluster } from '../../src/embed/start-cluster.js';
 import { runProgram } from '../../src/program.js';
@@ -131,6 +129,29 @@ test('agents that keep their records in another etcd are looked up there, and th
   store.close();
 });
 
+test('beside agents on another etcd a rolling upgrade needs level 10, which the first new agent stores once they have all stopped', async () => {
+  const directory = scratchDirectory();
+  vi.stubEnv('REKNIT_DATA', directory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const layout = planLayout({ ...LAYOUT_DEFAULTS, nodes: 0, store: cluster.endpoints.join() }, 'unfinished');
+  writeLayout(directory, layout);
+  const [{ kv }, key] = [cluster.client(), `${layout.token}/reknit/agents/b`];
+  const store = createExistingEtcdClient({ endpoints: cluster.endpoints, prefix: `${layout.token}/` }, []);
+  onTestFinished(() => store.close());
+  const level = (): Promise<number> => store.level!({ timeoutMs: 5000 });
+
+  await kv.put({ key, value: JSON.stringify({ level: 9 }) });
+  await expect(runProgram(['upgrade'])).rejects.toThrow(/beside one before 0.7.0; upgrade to 0.7.0 first.*; or stop all/);
+  await kv.put({ key, value: JSON.stringify({ level: FLOOR_LEVEL }) });
+  await expect(runProgram(['upgrade', '--check-level'])).rejects.toThrow(/uses level 3.*upgrade finish {2}of version 0.7.0/);
+  expect(await level()).toBe(FIRST_RELEASED_LEVEL);
+
+  await cluster.client().delete(key);
+  expect(await level()).toBe(FLOOR_LEVEL);
+  await kv.put({ key, value: JSON.stringify({ level: FLOOR_LEVEL }) });
+  expect(await runProgram(['upgrade', '--check-level'])).toBe(0);
+});
+
 test('finish refuses the flags of the steps, because it cannot be taken back', async () => {
   const errors = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   expect(await reknit('upgrade', '--back', 'finish')).toBe(2);
@@ -171,33 +192,3 @@ test('a member that is down is refused within seconds, unless an upgrade has beg
   await (restarted ?? node.start());
   expect(outcome).toMatchObject({ direction: 'forward' });
 }, 150_000);
-
-test('without the Snapshot call the keys are saved as they were at one revision, with their leases', async () => {
-  const directory = scratchDirectory();
-  const client = cluster.client();
-  const { kv, leases } = client;
-  const [kept, ending] = [await leases.grant({ ttl: 600 }), await leases.grant({ ttl: 600 })];
-  await Promise.all(Array.from({ length: 100 }, (_, at) => kv.put({ key: `k${at}`, value: 'v'.repeat(at * 100) })));
-  await kv.txn({ success: [kept, ending].map(({ ID }) => ({ put: { key: `leased ${ID}`, lease: ID } })) });
-  await kv.put({ key: 'k1', value: 'again' });
-  const before = await kv.range({ key: '', prefix: true });
-  const range: typeof kv.range = async (input, options) => {
-    const page = await kv.range(input, options);
-    await kv.put({ key: 'k99', value: 'later' });
-    await leases.revoke(ending.ID).catch(() => undefined);
-    return page;
-  };
-  const file = join(directory, 'saved.db');
-  await saveByRange({ leases, kv: { range } } as typeof client, file);
-
-  expect(await verifySnapshotFile(file)).toMatchObject({ revision: before.header?.revision, keys: before.count });
-  const saved = openSnapshotFile(file);
-  onTestFinished(() => saved.close());
-  const line = ({ key, value, createRevision, version, lease }: (typeof before.kvs)[number], revision: number): string =>
-    [Buffer.from(key), Buffer.from(value), createRevision, revision, version, lease].join();
-  expect(Array.from(saved.versions(), (each) => line(each, each.revision)).sort()).toEqual(
-    before.kvs.map((each) => line(each, each.modRevision)).sort(),
-  );
-  expect(saved.leases).toContainEqual({ id: kept.ID, ttl: 600 });
-  expect(saved.leases).toContainEqual({ id: ending.ID, ttl: 1 });
-});

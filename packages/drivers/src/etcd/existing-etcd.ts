@@ -3,9 +3,17 @@
 //
 // A call that names an endpoint is not about records. It asks a supervised member for its state, so it goes to that
 // member.
-import { FIRST_RELEASED_LEVEL } from '@reknit/base';
+import { FIRST_RELEASED_LEVEL, FLOOR_LEVEL } from '@reknit/base';
 import type { ClientOptions } from '@reknit/client';
-import { type CallOptions, type Condition, type ExternalStore, LEVEL_KEY, type StoreClient, type Write } from '@reknit/recovery';
+import {
+  agentKey,
+  type CallOptions,
+  type Condition,
+  type ExternalStore,
+  LEVEL_KEY,
+  type StoreClient,
+  type Write,
+} from '@reknit/recovery';
 import { type ExistingEtcd, etcdctlCheck, explainRefusal } from './etcd-access.js';
 import { EtcdConnection } from './etcd-connection.js';
 import { createEtcdStoreClient, type MembersClient, storeClientOver } from './store-client.js';
@@ -45,16 +53,24 @@ export function createExistingEtcdClient(
   };
 }
 
-/** Reads the level, and writes it again if the etcd was emptied or restored. Otherwise the next agent would take no role in a database. */
-function levelKeeper(records: Pick<StoreClient, 'get' | 'transact'>): (options: CallOptions) => Promise<number> {
+/**
+ * Reads the level, and writes it again if the etcd was emptied or restored. Otherwise the next agent would take no part in the fleet.
+ *
+ * A level below the floor rises once no agent has a session, which only older ones open there. It rises no further than the floor,
+ * because agents of 0.7.0 may be about to return to an etcd that was emptied.
+ */
+function levelKeeper(records: Pick<StoreClient, 'get' | 'listKeys' | 'transact'>): (options: CallOptions) => Promise<number> {
   let highest = 0;
   return async (options) => {
     const found = await records.get('_system', LEVEL_KEY, options);
     const stored = levelIn(found?.value);
     highest = Math.max(highest, stored);
-    if (stored === highest) return highest;
+    const rises = highest < FLOOR_LEVEL && (await records.listKeys('_system', agentKey(''), options)).length === 0;
+    const level = rises ? FLOOR_LEVEL : highest;
+    if (stored === level) return level;
     const when = [{ key: LEVEL_KEY, modRevision: found?.modRevision ?? 0 }];
-    await records.transact('_system', { when, writes: [{ kind: 'put', key: LEVEL_KEY, value: `${highest}` }] }, options);
+    const put: Write = { kind: 'put', key: LEVEL_KEY, value: `${level}` };
+    if ((await records.transact('_system', { when, writes: [put] }, options)).committed) highest = Math.max(highest, level);
     return highest;
   };
 }

@@ -1,6 +1,6 @@
 // Implements the engine's `StoreClient` over the etcd API. It works against any etcd. Only the keyspaces are specific to
 // Reknit, and a plain etcd serves both from its single one.
-import { FIRST_RELEASED_LEVEL, messageOf, utf8Decode } from '@reknit/base';
+import { FIRST_RELEASED_LEVEL, FLOOR_LEVEL, messageOf, utf8Decode } from '@reknit/base';
 import {
   type Client,
   type ClientOptions,
@@ -106,12 +106,12 @@ export function storeClientOver(clients: Readonly<Record<Keyspace, Client>>): Et
   };
 }
 
-/** An older member does not report its level, and a plain etcd has no such call. */
+/** A member of the first release does not report its level, and a plain etcd has no such call. */
 async function levelOf(client: Client, options: CallOptions): Promise<number> {
   try {
     return (await client.configuration.show(options)).level ?? FIRST_RELEASED_LEVEL;
   } catch (error) {
-    if (error instanceof EtcdError && error.code === Code.unimplemented) return FIRST_RELEASED_LEVEL;
+    if (error instanceof EtcdError && error.code === Code.unimplemented) return FLOOR_LEVEL;
     throw error;
   }
 }

@@ -97,6 +97,8 @@ const ALARM_BY_CODE: Readonly<Record<string, StoreAlarm>> = {
   'log-damaged': 'rot',
   'lost-write': 'lost-write',
   'history-forked': 'diverged',
+  'version-too-old': 'config',
+  'older-peers': 'config',
   'wrong-secret': 'config',
   tls: 'config',
   'insecure-address': 'config',

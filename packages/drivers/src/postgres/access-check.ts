@@ -3,7 +3,7 @@
 // A database of version 0.2 is migrated here. Its primary creates the agent's role once all agents are upgraded, and each instance
 // drops the lines for older agents when it sees that role.
 import type { Millis } from '@reknit/base';
-import { areAgentsUpgraded, changeAccessState, hostAddresses, readAccessState, resolveHosts } from './access-state.js';
+import { changeAccessState, hostAddresses, readAccessState, resolveHosts } from './access-state.js';
 import type { Check, Inspected } from './check.js';
 import { majorOf } from './data-directory.js';
 import { AGENT_USER, REPLICATION_USER, SUPERUSER, slotOf, sqlText } from './names.js';
@@ -49,7 +49,6 @@ async function keepRoles(inspected: Inspected): Promise<readonly string[]> {
     return [`the role ${REPLICATION_USER} is missing: create it with LOGIN REPLICATION and the password REPLICATION_PASSWORD`];
   if (!hasGrants && !status.isStandby) await run(replicationGrants(majorOf(layout.data)));
   const { isLegacy } = readAccessState(layout);
-  if (isLegacy && !areAgentsUpgraded(call)) return [];
   if (!hasAgent) {
     if (status.isStandby) return [];
     const strangers = isLegacy ? await unknownAddresses(inspected) : [];

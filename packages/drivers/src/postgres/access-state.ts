@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { type Millis, newestLevel, ownValue, readJson, speaks } from '@reknit/base';
+import { type Millis, ownValue, readJson } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import * as v from 'valibot';
 import type { Layout } from './layout.js';
@@ -12,7 +12,7 @@ import type { Site } from './site.js';
 export interface AccessState {
   /** Only Reknit's own roles may connect. */
   readonly isClosed: boolean;
-  /** Agents of version 0.2 may still log in as `postgres`. Once it is false, it stays so. */
+  /** The instance is from version 0.2, whose agents logged in as `postgres`, and has yet to be converted. Once it is false, it stays so. */
   readonly isLegacy: boolean;
   /** The agent's own role cannot log in, so the agent logs in as `postgres` through the socket. */
   readonly lacksAgentRole: boolean;
@@ -45,12 +45,10 @@ export function changeAccessState(layout: Layout, change: Partial<AccessState>):
   if (!isDeepStrictEqual(next, state)) layout.write(stateFile(layout), `${JSON.stringify(next)}\n`);
 }
 
-export const areAgentsUpgraded = ({ level = newestLevel() }: Call): boolean => speaks(level, 'postgres-roles');
-
-/** It comes before each start. An instance that has never run admits older agents only if there can be any. */
+/** It comes before each start. An instance that has never run has nothing to convert. */
 export async function prepareAccessState(site: Site, call: Call): Promise<void> {
   const { layout } = site;
-  if (areAgentsUpgraded(call) && layout.read(layout.inOwn('pg_hba.conf')) === undefined)
+  if (layout.read(layout.inOwn('pg_hba.conf')) === undefined)
     changeAccessState(layout, { isLegacy: false, lacksAgentRole: false });
   await resolveHosts(site, 'unknown', call);
 }

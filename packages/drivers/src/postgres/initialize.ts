@@ -4,7 +4,6 @@ import type { Call } from '@reknit/recovery';
 import { guardedFs as fs } from '../files/guarded-fs.js';
 import { HOME_FILE, hasHomeFile, homeOf, isCopied } from '../kinds/backup-histories.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
-import { areAgentsUpgraded } from './access-state.js';
 import { adoptConfiguration, findConfiguration } from './adoption.js';
 import { writingLedger } from './archive/ledger.js';
 import { separateCopy } from './backup/archive-command.js';
@@ -58,7 +57,7 @@ async function create(site: Site, call: Call): Promise<void> {
     await tools.run('initdb', ['-D', staging, ...options], { env: { LANG: 'C.UTF-8', ...Object.fromEntries(locale) } });
     layout.write(join(staging, 'pg_hba.conf'), ACCESS);
     writeSettings(site, { data: staging });
-    const statements = [...(await superuserStatements(site)), ...(await roleStatements(site, staging, call))];
+    const statements = [...(await superuserStatements(site)), ...(await roleStatements(site, staging))];
     await runSingleUser(tools, layout, { data: staging, statements });
   });
 }
@@ -77,11 +76,8 @@ async function adopt(site: Site, dataset: string, call: Call): Promise<void> {
     throw new Error(
       `POSTGRES_PASSWORD is not the password of the user postgres in ${data} ${WHITE_SPACE_HINT}: correct it in the env file`,
     );
-  // A password would open the superuser to whoever the rules ask for one. Only older agents need that.
-  const statements = [
-    ...(areAgentsUpgraded(call) ? [] : await superuserStatements(site)),
-    ...(await roleStatements(site, data, call)),
-  ];
+  // The superuser gets no password, which would open it to whoever the rules ask for one.
+  const statements = await roleStatements(site, data);
   await runSingleUser(tools, layout, { data, statements });
   adoptConfiguration(layout, found);
   // They replace another database, as after pg_upgrade. That one keeps its history, and they begin their own like a copy.
@@ -99,11 +95,11 @@ const superuserStatements = async (site: Site): Promise<readonly string[]> => [
   `alter role ${SUPERUSER} login superuser replication password ${await verifierOf(site, SUPERUSER)}`,
 ];
 
-export const roleStatements = async (site: Site, data: string, call: Call): Promise<readonly string[]> => [
+export const roleStatements = async (site: Site, data: string): Promise<readonly string[]> => [
   ensureRole(REPLICATION_USER),
   `alter role ${REPLICATION_USER} login replication password ${await verifierOf(site, REPLICATION_USER)}`,
   // A restored backup says what its archive lacked long ago.
   writingLedger(null),
   ...replicationGrants(majorOf(data)),
-  ...(areAgentsUpgraded(call) ? AGENT_ROLE : []),
+  ...AGENT_ROLE,
 ];

@@ -1,7 +1,6 @@
 // A replica reconnects by itself, and replaces its data with those of whatever primary it finds. So it logs in as a user that is named
 // after its dataset and after the epoch for which it was cleared. Only the primary of that epoch has this user.
 import { createHash } from 'node:crypto';
-import { speaks } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
 import { type Command, type Login, replicationUser } from './connection.js';
 
@@ -37,10 +36,9 @@ interface Admission {
 /** A primary that serves keeps the users of its earlier agents, because its replicas are logged in as those. */
 export function admitReplicas(
   { dataset, password, isPersistent, users, isNewPrimary }: Admission,
-  { epoch, level = 0 }: Call,
+  { epoch }: Call,
 ): readonly Command[] {
-  const admitsAnyEpoch = !isPersistent || !speaks(level, 'copy-positions');
-  const wanted = [replicationUser(dataset, epoch), ...(admitsAnyEpoch ? [replicationUser(dataset)] : [])];
+  const wanted = [replicationUser(dataset, epoch), ...(isPersistent ? [] : [replicationUser(dataset)])];
   const earlier = users.filter((name) => name.startsWith(replicationUser(dataset)) && !wanted.includes(name));
   const admit = (user: string): Command => [
     'ACL',

@@ -77,7 +77,7 @@ export async function createAgentDriver(
   }: DriverPlatform,
   engine: () => Engine | undefined,
   target: CommandTarget,
-  names: (host: string) => Promise<KnownNames>,
+  names: (host: string) => KnownNames,
 ): Promise<AgentDriver> {
   const { nodes, dataDir } = config;
   const host = config.gossip?.host ?? hostName;
@@ -125,7 +125,7 @@ export async function createAgentDriver(
     dataDir,
     // The agent is `reknit agent`, so its script is the command's.
     script: process.argv[1] ?? '',
-    names: () => names(host),
+    names: () => Promise.resolve(names(host)),
     testify: (question) =>
       Object(question).kind === 'declared-passwords'
         ? target.dispatch(question, 'peer')

@@ -28,7 +28,7 @@ import { startControlServer } from './control-server.js';
 import { comparisonRecords } from './desired/comparisons.js';
 import { afterFallBack, FallBacks } from './desired/fall-backs.js';
 import { FleetRollouts } from './desired/fleet-rollouts.js';
-import { knownNames, rememberLevel } from './desired/instance-names.js';
+import { knownNames } from './desired/instance-names.js';
 import { versionOfJob } from './desired/job-versions.js';
 import { findObstacle, obstaclesOf } from './desired/obstacles.js';
 import { COMPONENT_RULES, type Declaration } from './desired/rollout.js';
@@ -76,12 +76,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     platform,
     () => running.engine,
     { dispatch, events },
-    async (host) => {
-      const known = () => knownNames(config.dataDir, host, specification.declaration.components);
-      // The upgrade may have been finished a moment ago.
-      if (!known().isUpgraded) rememberLevel(config.dataDir, await store.level?.({ timeoutMs: 1000 }).catch(() => undefined));
-      return known();
-    },
+    (host) => knownNames(config.dataDir, host, specification.declaration.components),
   );
   platform.guards?.declare(components);
   const channels = new AgentChannels(runtime, config.pages ?? [], {
@@ -91,10 +86,6 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const ownPasswords = new OwnPasswords({ components: () => components, passwordsOf: replication.passwordsOf });
   const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
-  const onLevel = (level: number): void => {
-    rememberLevel(config.dataDir, level);
-    replication.noteLevel?.(level);
-  };
   const { engine, rollouts, ...core } = createAgentCore({
     runtime,
     driver: afterFallBack(delayingOrderlyExits(driver, clock), () => void fallBacks.record()),
@@ -103,7 +94,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     observer,
     otherEndpoints: otherUrlsOf(config),
     ...(config.gossip && { host: config.gossip.host ?? hostName, fencingWatchdog }),
-    ...(config.gossip && { onLevel }),
+    ...(config.gossip && { onLevel: (level: number) => replication.noteLevel?.(level) }),
     ...(killSwitch && { killSwitch }),
     settings: settingsOf(config),
     hostName,
@@ -130,10 +121,9 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       async findObstacle(next: Declaration, preview): Promise<string | undefined> {
         const present = specification.declaration;
         await dashboard?.giveWayTo([...present.components, ...next.components]);
-        const level = async () => await store.level?.({ timeoutMs: 1000 }).catch(() => undefined);
         const machine = { driver: processDriver(), processes: platform.processes, subjects: engine.status().subjects };
         const olderCommand = () => readOlderCommand(config.dataDir, runtime.processes);
-        const obstacle = await findObstacle(next, preview, { present, level, olderCommand, ...machine });
+        const obstacle = await findObstacle(next, preview, { present, olderCommand, ...machine });
         return obstacle ?? (await ownPasswords.findObstacle(next.components, preview));
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),

@@ -1,6 +1,7 @@
 // Maps the settings of a member to the options of the store.
+import { setImmediate } from 'node:timers/promises';
 import { derivedSecret } from '@reknit/base';
-import { createSha256 } from '@reknit/etcd-snapshot/node';
+import { createSha256, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
 import { addressOfUrl } from '@reknit/runtime';
 import type { Bootstrap, MemberOptions } from '@reknit/store';
 import { authOptions } from './auth-options.js';
@@ -36,8 +37,17 @@ export function memberOptions(settings: MemberSettings, { initialCluster, token 
     memoryShare: memoryShare(),
     processorTime,
     createSha256,
+    saveSnapshot: (path, chunks, done) => void saveSnapshotStream(path, paced(chunks)).then(() => done(undefined), done),
     pagesHome: memberPagesHome,
   };
+}
+
+/** Lets the member work between two chunks. */
+async function* paced(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for (const chunk of chunks) {
+    yield chunk;
+    await setImmediate();
+  }
 }
 
 /** Returns the CPU time of all threads of this process, in milliseconds. */

@@ -1,7 +1,7 @@
 // Restores one keyspace into a running cluster. All its shards are read out of the backup before anything changes. One change of the
 // shard table then creates the keyspace, in place of an existing one, and each shard refuses clients until it is filled.
 import { findKeyspaces, findKeyspacesNamed, type StoredKeyspace } from '@reknit/backup';
-import { FEATURES, speaks } from '@reknit/base';
+import { FLOOR_LEVEL } from '@reknit/base';
 import { type Client, EtcdError, type KeyspaceDescription } from '@reknit/client';
 import { SHARD_HASH_VERSION } from '@reknit/hashring';
 import { dateTime, plural } from '../common/format.js';
@@ -79,14 +79,14 @@ export async function restoreKeyspace(source: string, options: RestoreKeyspaceOp
 
 const countKeys = (shards: readonly { readonly keys?: number }[]): number => shards.reduce((sum, { keys = 0 }) => sum + keys, 0);
 
-/** The level is checked here too, because an older member would create the keyspace empty and open. */
+/** The level is checked, because an older member would create the keyspace empty and open. */
 async function inspectTarget({ keyspaces, configuration }: Client, name: string): Promise<KeyspaceDescription | undefined> {
   const exists = (await keyspaces.list()).some((each) => each.name === name);
   const { level = 0 } = await configuration.show();
-  if (speaks(level, 'shard-recovery')) return exists ? await keyspaces.describe(name) : undefined;
+  if (level >= FLOOR_LEVEL) return exists ? await keyspaces.describe(name) : undefined;
   throw new OperationError(
-    `restoring one keyspace needs cluster level ${FEATURES['shard-recovery']}, and this cluster uses ${level}`,
-    'run this version on every member and agent, then  reknit upgrade finish',
+    `restoring one keyspace needs cluster level ${FLOOR_LEVEL}, and this cluster uses ${level}`,
+    'upgrade it first; see docs/upgrading.md',
   );
 }
 

@@ -38,8 +38,6 @@ export interface HostFacts {
   readonly isPending: boolean;
   /** Whether a revision of the fleet is newer than its reknit.yaml, and so outlives a start. */
   readonly isOutlived: boolean;
-  /** Whether it knows that no agent of the fleet names instances by position any more. */
-  readonly keepsNames: boolean;
   /** The hosts that its agent knows to be removed, each as `NAME ADDRESS`. */
   readonly removedHosts?: readonly string[];
   /** Whether a `reknit install` is at work there. */
@@ -87,7 +85,6 @@ ls -A "$data" | grep -qvx lost+found && echo data
 ls -A "$data/${name}" | grep -q . && echo member
 [ -e "$pending" ] && echo pending
 [ -e "$etc/${YAML}" ] && grep -qs "outlived.: *.$(digest < "$etc/${YAML}")" "$data/agent/config.json" && echo outlived
-grep -qs 'isUpgraded.:true' "$data/agent/instance-names.json" && echo keeps-names
 sed -n '/^    "removed": \[$/,/^    \]/{/"name"/{N;s/.*: "\(.*\)",.*: "\(.*\)".*/removed \1 \2/p}}' "$data/agent/config.json"
 [ ! -e ${LOCKS.run} ] || flock -n ${LOCKS.run} true || echo locked
 for file in ${[YAML, ...IDENTITY_FILES, ...files.map(({ path }) => path)].map(shellWord).join(' ')}; do
@@ -130,7 +127,6 @@ export async function inspect(shell: RemoteShell, folder: FleetFolder, machine: 
     hasMemberData: lines.includes('member'),
     isPending: lines.includes('pending'),
     isOutlived: lines.includes('outlived'),
-    keepsNames: lines.includes('keeps-names'),
     removedHosts: all('removed'),
     isLocked: lines.includes('locked'),
     growth: readJson(GROWTH_RECORD, () => Buffer.from(all('growth')[0] ?? '', 'base64').toString()),

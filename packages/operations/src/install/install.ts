@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { invalidError, OperationError, reasonOf } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { checkFencing } from './check-fencing.js';
+import { checkLevel } from './check-level.js';
 import { checkNetwork, type PlannedHost, type Problem, problemOf } from './check-network.js';
 import { type ExecuteOptions, Executor } from './executor.js';
 import {
@@ -157,6 +158,7 @@ async function carryOut(
     for (const { host } of hosts) locks.push(await host.lock());
     const problems = release === undefined ? [] : await uploadAndTry(folder, hosts, release, options.onStep);
     if (problems.length > 0) return { outcome, problems, next: [] };
+    await checkLevel(hosts);
     await checkFencing(hosts, folder.configDir, options.confirm);
     outcome = 'stopped';
     const advice = await new Executor(folder, hosts, options).run();

@@ -3,8 +3,6 @@
 import { isIP } from 'node:net';
 import { isLoopback } from '@reknit/config';
 import { type Problem, parseReknitFile, type ReknitFile } from '@reknit/host/components';
-import { findShift } from '../cluster/databases/assign-names.js';
-import { listedNames } from '../cluster/databases/instance-names.js';
 import { hostCommand } from '../cluster/deploy/fixed-settings.js';
 import { graveRemovals, whyNotStartedFrom } from '../cluster/deploy/removals.js';
 import { whyUnfinished } from '../cluster/deployment/growth-record.js';
@@ -15,7 +13,7 @@ import { hostPort, type Machine } from '../machines/settings.js';
 import { compareVersions } from '../upgrade/order.js';
 import { areEquivalent, type FleetFolder, IDENTITY_FILES, type MachineFile, withDeclarationOf, YAML } from './fleet-folder.js';
 import { HOMES } from './host-paths.js';
-import { digestOf, type InspectedMachine, isEdited, isOfThisCluster } from './inspect.js';
+import { digestOf, type HostFacts, type InspectedMachine, isEdited, isOfThisCluster } from './inspect.js';
 import type { Release } from './release.js';
 
 export interface Member {
@@ -75,7 +73,7 @@ export function planHost(situation: Situation, machine: InspectedMachine): HostP
   const files = machine.files.filter(({ path, content }) => facts.digests.get(path) !== digestOf(content));
   const yaml = nextYaml(situation, machine);
   const program = programChange(situation, machine);
-  const isRunning = facts.isActive || facts.hasProcesses;
+  const isRunning = runs(facts);
   const isOutdated = program !== undefined || yaml !== undefined || facts.isPending;
   return {
     files,
@@ -91,9 +89,16 @@ export function planHost(situation: Situation, machine: InspectedMachine): HostP
   };
 }
 
-function programChange({ release }: Situation, { facts }: InspectedMachine): HostPlan['program'] {
+const runs = ({ isActive, hasProcesses }: HostFacts): boolean => isActive || hasProcesses;
+
+const isBeforeFloor = ({ builds: { current } }: HostFacts): boolean =>
+  current !== undefined && compareVersions({ knows: 0, release: current.version }, { knows: 0, release: '0.7.0' }) < 0;
+
+function programChange({ release, machines }: Situation, { facts }: InspectedMachine): HostPlan['program'] {
   if (release === undefined) return facts.builds.older === undefined ? undefined : 'back';
   if (facts.builds.current?.id === release.id && facts.otherProgram === undefined) return undefined;
+  // No rolling upgrade starts from these versions, but their data open once none of them runs.
+  if (isBeforeFloor(facts) && !machines.some((each) => isBeforeFloor(each.facts) && runs(each.facts))) return 'install';
   return facts.hasMemberData && (facts.builds.current ?? facts.otherProgram) !== undefined ? 'upgrade' : 'install';
 }
 
@@ -131,7 +136,6 @@ export function problemsOf(situation: Situation, machine: InspectedMachine, plan
     plan.restarts && whyNoRestart(situation, machine),
     whyNotThisVersion(situation, machine),
     plan.yaml !== undefined && whyRemoving(situation, machine, plan.yaml),
-    plan.yaml !== undefined && whyShifted(situation, machine, plan.yaml),
     plan.yaml !== undefined && whyNotThisYaml(situation, machine, plan.yaml),
   ].filter((problem) => typeof problem === 'string');
 }
@@ -220,13 +224,6 @@ function whyRemoving({ folder, machines }: Situation, { facts }: InspectedMachin
   if (!present.ok || !next.ok) return undefined;
   const names = graveRemovals({ present: present.file.components, declared: next.file.components, of: 'deployment' });
   return names.length === 0 ? undefined : whyNotStartedFrom(folder.file, names).join('; ');
-}
-
-/** The host would find that out only at its start, and an older version not at all. */
-function whyShifted({ folder, machines }: Situation, { facts }: InspectedMachine, yaml: string): string | undefined {
-  if (facts.yaml === undefined || !facts.hasData || machines.some((each) => each.facts.keepsNames)) return undefined;
-  const [present, next] = [parseReknitFile(facts.yaml, folder.configDir), parseReknitFile(yaml, folder.configDir)];
-  return present.ok && next.ok ? findShift(listedNames(next.file), listedNames(present.file))?.message : undefined;
 }
 
 export const whyGrowing = (machines: readonly InspectedMachine[]): string | undefined =>

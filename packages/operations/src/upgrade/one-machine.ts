@@ -17,6 +17,7 @@ import { orElse } from '../common/files.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import { operatorName } from '../common/operator-name.js';
+import { requireFloorOfExternalAgents } from './floor.js';
 import { compareVersions, type Host, type ProgramVersion } from './order.js';
 import {
   isCurrent,
@@ -44,6 +45,7 @@ export async function upgradeMachine(dataDir: string, options: UpgradeOptions): 
   const isOutdated = !isCurrent(dataDir, agent, release);
   if (isOutdated) {
     requireOwner(dataDir);
+    await requireFloorOfExternalAgents(clusterIn(dataDir));
     requireReplaceable(dataDir, agent);
     requireQuiet(dataDir, before);
   }

@@ -8,12 +8,14 @@ import { type FoundCluster, findCluster } from '../cluster/deployment/find-clust
 import { privateMemberIn } from '../cluster/deployment/layout.js';
 import { connectTo } from '../cluster/store/connections.js';
 import { readMembers } from '../cluster/store/members.js';
+import { orElse } from '../common/files.js';
 import { formatCount, plural } from '../common/format.js';
 import { invalidError, OperationError, reasonOf, systemReason, unreachableError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { sleep } from '../common/sleep.js';
 import { describeLeftOut } from '../keyspaces/left-out.js';
 import { checkMachine } from './check-machine.js';
+import { requireFloorOfExternalAgents, runningIn, whyNoRollingUpgrade } from './floor.js';
 import {
   adoptedMemberOf,
   compareVersions,
@@ -88,6 +90,19 @@ async function unreachableReason(cluster: FoundCluster): Promise<string | undefi
   return `no member answers at ${cluster.endpoints.join(', ')} (${members[0]?.reason})`;
 }
 
+/** Changes nothing. A cluster that does not answer passes, and `rollUpgrade` checks it once it does. @throws OperationError */
+export async function requireFloor(): Promise<void> {
+  const cluster = orElse(() => findCluster(undefined), undefined);
+  if (cluster === undefined) return;
+  await requireFloorOfExternalAgents(cluster);
+  if (cluster.endpoints.length === 0) return;
+  await using client = connectTo(cluster);
+  await using system = connectTo(cluster, { keyspace: '_system' });
+  const now = await survey({ cluster, client, system }).catch(() => undefined);
+  const refusal = now && whyNoRollingUpgrade(runningIn(now));
+  if (refusal !== undefined) throw refusal;
+}
+
 export async function rollUpgrade(options: UpgradeOptions): Promise<Rolled> {
   const cluster = findCluster(options.endpoints);
   const reason = await unreachableReason(cluster);
@@ -102,7 +117,10 @@ async function roll(context: Roll): Promise<Rolled> {
   const { options } = context;
   const own = { knows: newestLevel(), release: options.release };
   const direction = options.back === true ? 'back' : 'forward';
+  await requireFloorOfExternalAgents(context.cluster);
   let now = await verifiedAtStart(context, own);
+  const refusal = whyNoRollingUpgrade(runningIn(now));
+  if (refusal !== undefined) throw refusal;
   refuseNewer(now, own);
   let record = await readRecord(context, own);
   if (direction === 'back') await refuseFinished(context, now, own, record);
@@ -168,9 +186,9 @@ async function patiently<T>(
   }
 }
 
-async function verify(context: Roll, check?: (now: Survey) => void): Promise<Survey> {
+async function verify(context: Roll, check: (now: Survey) => void): Promise<Survey> {
   const now = await survey(context);
-  check?.(now);
+  check(now);
   await requireEqualData(context, now);
   return now;
 }
@@ -182,7 +200,10 @@ function verifiedAtStart(context: Roll, own: ProgramVersion): Promise<Survey> {
     // If the record cannot be read, the survey says why.
     const begun = readRecord(context, own).catch(() => undefined);
     try {
-      return await verify(context);
+      const now = await survey(context);
+      // Members that are too old need not be able to compare their data.
+      if (whyNoRollingUpgrade(runningIn(now)) === undefined) await requireEqualData(context, now);
+      return now;
     } finally {
       if ((await begun) !== undefined) hasBegun = true;
     }
@@ -263,7 +284,7 @@ function reportOrder(onStep: OnStep, { hosts }: Survey, goal: Goal): void {
   for (const [at, host] of hostsToChange(hosts, goal).entries()) onStep('note', `${at + 1}. ${describe(host)}`);
 }
 
-/** A leader of the first release does not hand over when it is stopped, and writes would wait for an election. */
+/** A leader that is killed does not hand over, and writes would wait for an election. */
 async function handOver(context: Roll, { name }: Host, goal: Goal): Promise<void> {
   await patiently(context, `${name} cannot give up its leadership`, async () => {
     const { hosts } = await survey(context);

@@ -1,5 +1,5 @@
 // Looks at a cluster between two steps of an upgrade: which versions run on which host, and whether one host may be stopped.
-// It uses only calls that the first release answers, too.
+// It uses only calls that the first release answers too, so that every version gets the right refusal.
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import { isLoopback } from '@reknit/config';

@@ -79,7 +79,6 @@ export class Placement {
         host,
         agentId,
         fleet: options.fleet,
-        level: context.level.inUse,
         movables: movablesOf(context),
         journal: context.journal,
         files: context.files,

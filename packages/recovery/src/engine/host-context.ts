@@ -151,7 +151,7 @@ export class HostContext {
     this.runtime = runtime;
     this.driver = completeDriver(driver);
     this.level = new AgentsLevel(clock, options.store, options.onLevel);
-    this.store = sharedRecords(options.store, this.level.inUse);
+    this.store = sharedRecords(options.store, this.level);
     this.journal = journal;
     this.defects = new Defects(clock, options.onDefect);
     this.observer = observer;

@@ -173,8 +173,6 @@ export interface Call {
   readonly signal: { readonly aborted: boolean; addEventListener(type: 'abort', listener: () => void): void };
   /** Tells people how far a long call has come, for example `copied 1.2 of 4.0 GB`. */
   readonly onProgress: (text: string) => void;
-  /** The level that all agents speak. It may be too low until the store has answered. */
-  readonly level?: number | undefined;
   /** That of the record. */
   readonly epoch?: number | undefined;
   readonly clearance?: Clearance | undefined;

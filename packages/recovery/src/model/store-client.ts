@@ -102,6 +102,6 @@ export interface StoreClient {
   revokeLease(keyspace: Keyspace, id: LeaseId, options: CallOptions): Promise<void>;
   status(keyspace: Keyspace, endpoint: string, options: CallOptions): Promise<MemberStatus>;
   hashKV(keyspace: Keyspace, endpoint: string, revision: number, options: CallOptions): Promise<StateHash>;
-  /** Returns the level of the formats in which agents may share records. Without this method it is that of the first release. */
+  /** Returns the level of the formats in which agents may share records. Without this method it is the floor. */
   level?(options: CallOptions): Promise<number>;
 }

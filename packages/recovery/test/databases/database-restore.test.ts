@@ -1,4 +1,5 @@
 // What refuses a restore before anything is changed.
+import { FLOOR_LEVEL } from '@reknit/base';
 import { createWorld } from '@reknit/runtime/simulated';
 import { expect, test } from 'vitest';
 import { Calls } from '../../src/databases/backup/ports.js';
@@ -13,7 +14,6 @@ const RANGES = [
 function plan(
   to: number | undefined,
   {
-    level = 6,
     dataset = 'ours',
     ranges = RANGES,
     neverPromote = ['b'],
@@ -30,7 +30,7 @@ function plan(
     report: () => ({ name: 'a', subject: 'db-1', observation: { data, dataset, fault } }),
   };
   const host = {
-    level: async () => level,
+    level: async () => FLOOR_LEVEL,
     others: () => [],
     isParked: () => false,
     replication: () => ({ neverPromote, peers: [{ name: 'a' }] }),
@@ -57,8 +57,6 @@ test.each([
   ['a moment whose writes could not be stored', 6001, {}, /there is no primary. Mend that and try again, or choose 1970/],
   ['a moment whose writes are on a full disk', 6001, { fault: 'the disk is full' }, /the disk is full. Mend that/],
   ['an empty place', 1500, { ranges: [] }, /holds no backup/],
-  ['a fleet that may have older agents', 1500, { level: 5 }, /reknit upgrade finish/],
-  ['a new history beside agents of 0.3.0', 1500, { stored: { origin: 'theirs' } }, /reknit upgrade finish/],
   ['an instance with foreign data', 1500, { dataset: 'theirs' }, /db-1 holds the data of another database/],
   ['an instance that is never promoted', 1500, { neverPromote: ['a'] }, /use another host/],
 ])('%s is refused with its cure', async (_, to, situation, cure) => {
@@ -81,7 +79,7 @@ test('a plan tells of writes that could not be stored', async () => {
 test.each([{ generation: 5 }, { failures: [{ fault: 'competing' }] }])(
   'a history that a copy has written to counts as that of another database (%j)',
   async (stored) => {
-    expect(await plan(undefined, { level: 7, stored })).toMatchObject({
+    expect(await plan(undefined, { stored })).toMatchObject({
       isOtherDatabase: true,
       warnings: [expect.stringContaining('has also written')],
     });

@@ -11,14 +11,14 @@ export class GossipingFleet {
   agents: Map<string, Agent> = new Map();
   /** `a>b`: what a sends does not reach b. */
   readonly cuts: Set<string> = new Set();
-  /** The hosts whose agents know nothing of promises, like those of version 0.2. */
-  readonly older: Set<string> = new Set();
+  /** The hosts whose agents take no part in gossip, and so promise nothing. */
+  readonly silent: Set<string> = new Set();
   delayMs: () => number = () => 1;
   readonly #heard: Map<string, { readonly at: number; readonly report: HostReport }> = new Map();
 
-  async start(policy: () => Partial<Policy> = () => ({}), level = 6): Promise<this> {
-    const health = (host: string) => (this.older.has(host) ? {} : { fleet: this.#link(host) });
-    Object.assign(this, await fleet(policy, { health, actions: [], level: (host) => (this.older.has(host) ? 5 : level) }));
+  async start(policy: () => Partial<Policy> = () => ({})): Promise<this> {
+    const health = (host: string) => (this.silent.has(host) ? {} : { fleet: this.#link(host) });
+    Object.assign(this, await fleet(policy, { health, actions: [] }));
     const gossip = (): void => {
       for (const host of this.agents.keys()) this.#send(host);
       this.world.clock.after(GOSSIP_EVERY_MS, gossip);
@@ -71,7 +71,7 @@ export async function walkThroughStalls(seed: number): Promise<string | undefine
   const random = new Prng(`stalls ${seed}`);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random.next() * items.length)]!;
   const all = new GossipingFleet();
-  if (random.next() < 0.3) all.older.add(pick(['c', 'd']));
+  if (random.next() < 0.3) all.silent.add(pick(['c', 'd']));
   const { world, cuts } = await all.start();
   const host = (): string => pick([...all.agents.keys()]);
   const mend = (): void => {

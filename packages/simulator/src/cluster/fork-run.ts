@@ -18,10 +18,7 @@ import {
 import { newestTable, replicasOf } from './sharded/final-shards.js';
 import type { SimulatedMember } from './simulated-member.js';
 
-export interface ForkOptions extends SelfHealingOptions {
-  /** The level that the members speak. Below 9 they do not compare their histories. */
-  readonly level?: number;
-}
+export interface ForkOptions extends SelfHealingOptions {}
 
 export interface ForkReport extends SelfHealingReport {
   /** The number of directories that were set aside with a forked history. */
@@ -63,7 +60,7 @@ class ForkRun {
   #linkedLooks = new Map<string, number>();
 
   constructor(options: ForkOptions) {
-    this.#cluster = new SelfHealingCluster(options, { sizes: [3, 3, 5], checksProtocol: false, level: options.level });
+    this.#cluster = new SelfHealingCluster(options, { sizes: [3, 3, 5], checksProtocol: false });
   }
 
   run(restores: number): ForkReport {

@@ -43,7 +43,6 @@ interface ClusterShape {
   /** The seed draws the first number of members from these. */
   readonly sizes: readonly number[];
   readonly checksProtocol: boolean;
-  readonly level?: number | undefined;
 }
 
 export class SelfHealingCluster {
@@ -57,7 +56,7 @@ export class SelfHealingCluster {
   size: number;
   isLoaded = true;
 
-  constructor({ seed, protocol, log }: SelfHealingOptions, { sizes, checksProtocol, level }: ClusterShape) {
+  constructor({ seed, protocol, log }: SelfHealingOptions, { sizes, checksProtocol }: ClusterShape) {
     const world = createWorld({ seed });
     this.world = world;
     this.prng = world.prng('self-healing');
@@ -67,7 +66,7 @@ export class SelfHealingCluster {
     this.all = NAMES.map(
       (node) =>
         new SimulatedMember({
-          ...{ protocol, level, plan, coverage, cluster: [], state: 'new', scrubEvery: 5000 },
+          ...{ protocol, plan, coverage, cluster: [], state: 'new', scrubEvery: 5000 },
           selfHealing: {
             from: 'first-start',
             members: () => this.members.map(listed),

@@ -60,7 +60,6 @@ export interface SimulatedMemberOptions {
   readonly state: 'new' | 'existing';
   readonly plan: ClusterPlan;
   readonly protocol: ProtocolName;
-  readonly level?: number | undefined;
   readonly prng: Prng;
   readonly observer?: MemberObserver;
   readonly coverage: Coverage;
@@ -443,7 +442,6 @@ export class SimulatedMember {
       // The protocol flag matters only when the cluster is created.
       ...(this.#options.state === 'new' ? { protocol: this.#options.protocol } : {}),
       dataDirectory: '/data',
-      ...(this.#options.level !== undefined && { level: this.#options.level }),
       initialCluster:
         this.#options.selfHealing?.from === 'first-start' ? this.#options.selfHealing.members() : this.#options.cluster,
       initialClusterState: this.#options.state,

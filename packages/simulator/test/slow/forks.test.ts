@@ -21,9 +21,14 @@ describe.each(['raft', 'paxos', 'zab'] as const)('after disks went back to diffe
   });
 
   test('that check fails for members that do not compare their histories', () => {
+    const spies = [
+      vi.spyOn(Comparison.prototype, 'beforeSending').mockReturnValue(),
+      vi.spyOn(Comparison.prototype, 'hears').mockReturnValue(true),
+    ];
+    onTestFinished(() => spies.forEach((spy) => void spy.mockRestore()));
     const differs = (seed: number): boolean => {
       try {
-        return simulateForks({ seed, protocol, level: 8 }).violations.some((text) => text.includes('serve different keys'));
+        return simulateForks({ seed, protocol }).violations.some((text) => text.includes('serve different keys'));
       } catch (error) {
         // The protocol's own assertions may come first.
         expect(String(error)).toMatch(/InvariantError/);

@@ -2,8 +2,7 @@
 // gone. Each keyspace has its own alarms.
 
 import { AlarmAction, type AlarmRequest, encodeAlarmRequest, encodeAlarmResponse } from '@reknit/etcd-api';
-import { type Failure, Status, type UnaryReply } from '@reknit/grpc';
-import { speaks } from '../cluster/level.js';
+import type { Failure, UnaryReply } from '@reknit/grpc';
 import type { Alarm } from '../configuration/group-record.js';
 import { alarmKindOf, alarmTypeOf } from '../group/alarms.js';
 import { Operation } from '../group/envelope.js';
@@ -24,17 +23,11 @@ export function alarm(member: ApiMember, group: Group, request: AlarmRequest, re
   }
   const known = request.action === AlarmAction.ACTIVATE || request.action === AlarmAction.DEACTIVATE;
   if (kind === undefined || !known) return group.read({ ready: () => answer([]), failed });
-  if (!speaks(member.reconfiguration.applied, 'alarms')) return reply.fail(MIXED_VERSIONS);
   group.write(Operation.alarm, encodeAlarmRequest(request), {
     applied: (result) => answer(result.kind === 'alarm' ? result.meant : []),
     failed,
   });
 }
-
-const MIXED_VERSIONS: Failure = {
-  code: Status.failedPrecondition,
-  message: 'reknit: some members run a version without alarms; upgrade them first (GET /version shows the level in use)',
-};
 
 /** Formats an alarm as etcd does in a status. */
 export const describeAlarm = ({ member, kind }: Alarm): string =>

@@ -6,7 +6,7 @@
 import { MalformedBytesError, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, Status, type UnaryHandler } from '@reknit/grpc';
-import { levelOf } from '../cluster/level.js';
+import { reportedLevel } from '../cluster/level.js';
 import { isProtocolName, PROTOCOL_NAMES } from '../cluster/protocol.js';
 import { type GivenUp, vouch } from '../cluster/vouch.js';
 import { type Change, concerns, type Request } from '../configuration/changes.js';
@@ -67,7 +67,7 @@ function show(member: ApiMember, configuration: Configuration): Uint8Array {
     role,
     started: incarnation !== undefined,
   }));
-  const level = levelOf(configuration);
+  const level = reportedLevel(configuration, member.level);
   const upgrade = upgradeOf(configuration, member.reconfiguration.participants(configuration));
   return utf8Encode(JSON.stringify({ version, epoch, protocol, members: shown, plan: underWay, keyspaces, level, upgrade }));
 }

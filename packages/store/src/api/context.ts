@@ -24,6 +24,8 @@ export interface ApiMember {
   readonly self: ClusterMember;
   readonly cluster: Cluster;
   readonly directory: Pick<DataDirectory, 'genesis'>;
+  /** The level that this version speaks. */
+  readonly level: number;
   readonly closed: boolean;
   readonly isLearner: boolean;
   readonly isJoining: boolean;

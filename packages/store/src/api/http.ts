@@ -14,7 +14,7 @@ import {
   utf8Encode,
 } from '@reknit/base';
 import type { HttpHandler, HttpRequest, HttpResponse } from '@reknit/grpc';
-import { levelOf } from '../cluster/level.js';
+import { reportedLevel } from '../cluster/level.js';
 import type { Scrubber } from '../health/scrubber.js';
 import { identityProof } from '../peers/handshake.js';
 import { shardsOf } from '../shards/table.js';
@@ -36,7 +36,6 @@ const CHALLENGE_CHARACTERS_MAX = 128;
 export type HttpMember = ApiMember &
   RecoveryMember &
   VitalsMember & {
-    readonly level: number;
     readonly bootId: string;
     readonly isReady: boolean;
     readonly replicas: ApiMember['groups'];
@@ -98,10 +97,10 @@ const version = (member: HttpMember, release: string | undefined): unknown => ({
   etcdserver: ETCD_API_VERSION,
   etcdcluster: clusterVersion(member),
   storage: ETCD_CLUSTER_VERSION,
-  reknit: { level: levelOf(member.reconfiguration.applied), knows: member.level, release },
+  reknit: { level: reportedLevel(member.reconfiguration.applied, member.level), knows: member.level, release },
 });
 
-/** As in etcd, the cluster version is decided once all members have reported their level. */
+/** As in etcd, the cluster version is decided a moment after the cluster has begun. */
 const clusterVersion = (member: HttpMember): string =>
   member.started && member.reconfiguration.applied?.level !== undefined ? ETCD_CLUSTER_VERSION : 'not_decided';
 

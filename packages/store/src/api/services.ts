@@ -4,7 +4,6 @@ import type { Method, Services, UnaryHandler } from '@reknit/grpc';
 import { EtcdErrors } from '../errors.js';
 import { authMethods } from './auth/auth-service.js';
 import { guarded } from './auth/guards.js';
-import type { GuardedMember } from './auth/missed-enabling.js';
 import { guardedAsPrivate, guardedForSystem } from './auth/proof-guards.js';
 import { clusterMethods } from './cluster.js';
 import { OpenCalls } from './concurrency/open-calls.js';
@@ -51,7 +50,7 @@ const READS: ReadonlySet<string> = new Set([
   'RoleList',
 ]);
 
-export function servicesOf(member: GuardedMember & IdentifiedMember & { readonly isReady: boolean }): Services {
+export function servicesOf(member: IdentifiedMember & { readonly isReady: boolean }): Services {
   const services = new Map<string, Method>();
   const add = (service: string, methods: Readonly<Record<string, UnaryHandler>>): void => {
     for (const [name, handle] of Object.entries(methods)) {

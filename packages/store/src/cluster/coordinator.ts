@@ -11,6 +11,7 @@ import { CrossedForks } from '../forks/crossed-forks.js';
 import { ForkGuard } from '../forks/fork-guard.js';
 import { StrandedShards } from '../forks/stranded-shards.js';
 import type { GroupSet } from '../group/group-set.js';
+import type { DiskSpace } from '../health/disk-space.js';
 import type { MemberOptions } from '../options.js';
 import { DUPLICATE_SEEN } from '../peers/duplicates.js';
 import { beginPart, endPart, PartKind } from '../peers/frames.js';
@@ -23,6 +24,7 @@ import { abandonedError, removedError } from '../storage/exclusions.js';
 import { type AdmissionContext, admit } from './admission.js';
 import { GenesisRound } from './genesis.js';
 import { type ClusterMember, nodeIdOf } from './identity.js';
+import { hasReachedFloor, olderPeersError } from './level.js';
 import type { Membership } from './membership.js';
 import { Quarantine } from './quarantine.js';
 import { RemovalCheck } from './removal-check.js';
@@ -30,6 +32,7 @@ import { readContents } from './self-heal/directory.js';
 import { encodeReport, type PeerReport } from './self-heal/messages.js';
 import { neededMembers } from './self-heal/return.js';
 import { type CheckedMember, SelfChecks } from './self-heal/self-checks.js';
+import { UpgradeSnapshot } from './upgrade-snapshot.js';
 import { vouch } from './vouch.js';
 
 /** An applicant must get its answer before its session times out. The change itself continues. */
@@ -41,12 +44,13 @@ const FOUNDERS_AWAITED_FOR: Millis = 5000;
 
 export interface CoordinatorHost {
   readonly runtime: Runtime;
-  readonly options: Pick<MemberOptions, 'protocol' | 'learnersMax' | 'selfHeals' | 'leavesQuarantine'>;
+  readonly options: Pick<MemberOptions, 'protocol' | 'learnersMax' | 'selfHeals' | 'leavesQuarantine' | 'saveSnapshot'>;
   readonly self: ClusterMember;
   readonly directory: DataDirectory;
   readonly membership: Membership;
   readonly groups: GroupSet;
   readonly links: PeerLinks;
+  readonly diskSpace: Pick<DiskSpace, 'spareBytes'>;
   /** Returns the level that a member speaks, or undefined while it is not linked. */
   levelOf(node: NodeId): number | undefined;
   /** It is complete only once it has been started. */
@@ -72,6 +76,8 @@ export class ClusterCoordinator {
   readonly #stranded: StrandedShards;
   readonly #crossed: CrossedForks;
   readonly #selfChecks: SelfChecks | undefined;
+  /** The peers that ran an older version when they were last dialled. */
+  readonly #olderPeers = new Set<NodeId>();
   #checkNewsAt: Millis = 0;
   #foundersDueAt: Millis | undefined;
 
@@ -96,12 +102,14 @@ export class ClusterCoordinator {
       failed,
     });
     const writer = links.writer.bind(links);
+    const upgradeSnapshot = new UpgradeSnapshot(host);
     const reconfiguration = new Reconfiguration({
       self: self.nodeId,
       learnersMax: host.options.learnersMax,
       group: (keyspace) => groups.named(keyspace),
       known: () => membership.configuration,
       levelOf: host.levelOf,
+      hasWayBack: (level) => upgradeSnapshot.isSaved(level),
       reportOf: (node) => host.member.shards.reportOf(node),
       reaches: (node) => node === self.nodeId || links.isUp(node),
       writer,
@@ -110,9 +118,10 @@ export class ClusterCoordinator {
     });
     this.reconfiguration = reconfiguration;
     const [{ log }, hasReturned] = [runtime, host.options.leavesQuarantine === true];
-    this.quarantine = new Quarantine({ log, directory, hasReturned, membership, groups, reconfiguration, writer, failed });
+    this.quarantine = new Quarantine({ log, directory, hasReturned, membership, groups, writer, failed });
     const fail = (error: StartError): void => host.member.fail(error);
-    this.forks = new ForkGuard({ runtime, self: self.nodeId, directory, groups, levelOf: host.levelOf, fail });
+    const isHeard = (peer: NodeId): boolean => host.levelOf(peer) !== undefined;
+    this.forks = new ForkGuard({ runtime, self: self.nodeId, directory, groups, isHeard, fail });
     this.#stranded = new StrandedShards(host.member, this.forks);
     this.#crossed = new CrossedForks(host.member, this.forks);
     this.#connect();
@@ -189,6 +198,7 @@ export class ClusterCoordinator {
   }
 
   onPeerUp(peer: NodeId): void {
+    this.#olderPeers.delete(peer);
     this.#sendGenesis(peer);
     this.quarantine.onPeerUp(peer);
   }
@@ -247,6 +257,18 @@ export class ClusterCoordinator {
     if (reason === 'incarnation' || reason === 'not-me') this.#genesis.onRefused(detail);
     if (reason === 'not-me') this.#removal.onDisplaced(peer);
     if (reason === 'removed') this.#removal.onTold(peer, detail);
+    if (reason === 'older') this.#onOlderPeer(peer);
+  }
+
+  /** A rolling upgrade from below the floor fails at its first member, while the others still serve and nothing new is written. */
+  #onOlderPeer(peer: NodeId): void {
+    const { directory, member } = this.#host;
+    if (hasReachedFloor(directory.configuration)) return;
+    this.#olderPeers.add(peer);
+    const { all } = this.voters;
+    if (all.filter((id) => !this.#olderPeers.has(id)).length > all.length / 2) return;
+    const names = this.#others().flatMap(({ nodeId, name }) => (this.#olderPeers.has(nodeId) ? name || nodeId : []));
+    member.fail(olderPeersError(directory.configuration, names.toSorted()));
   }
 
   /** A configuration has come from an entry of `_system` or from a snapshot. */

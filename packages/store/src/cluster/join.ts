@@ -1,6 +1,6 @@
 // A new member joins a running cluster with an empty directory, its own peer URLs and the addresses of other members. It asks
 // them in turn until one admits it, and stores the answer. From then on its directory is like any other.
-import { type ClusterSecret, MalformedBytesError, type Millis } from '@reknit/base';
+import { type ClusterSecret, MalformedBytesError, type Millis, newestLevel } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { addressOfUrl, type Disk, DiskError, MAX_FRAME_BYTES, type Runtime, type Session } from '@reknit/runtime';
 import type { MemberOptions } from '../options.js';
@@ -151,7 +151,8 @@ export function askToJoin(
       if (!isProvenBy(proof, secret, 'acceptor', hello, introduction)) return finish({ kind: 'lost', why: UNPROVEN });
       sender = introduction;
       session.frameBytesMax = MAX_FRAME_BYTES;
-      return session.send([encodeHandshake({ kind: 'proof', proof: prove(secret, 'dialer', hello, introduction) })]);
+      const own = prove(secret, 'dialer', hello, introduction);
+      return session.send([encodeHandshake({ kind: 'proof', proof: own, level: newestLevel() })]);
     }
     // A refusal ends the start, so it counts only from a peer that has proved that it knows the secret.
     if (frame?.kind === 'refused') return finish(sender ? { sender, ...frame } : { kind: 'lost', why: frame.detail });
@@ -191,8 +192,7 @@ function write(runtime: Runtime, path: string, admission: Uint8Array): StartErro
 }
 
 const CURE = 'announce it with  reknit member add --peer-urls URL  and start it with an empty --data-dir and the same peer URLs';
-const CURE_BY_NAME =
-  'give it a name and an address of its own, or remove the other member; members of version 0.3.0 need  reknit member add  first';
+const CURE_BY_NAME = 'give it a name and an address of its own, or remove the other member';
 
 const refused = (detail: string, cure: string = CURE): StartError =>
   new StartError('not-admitted', `the cluster does not admit this member: ${detail}`, cure);

@@ -7,13 +7,11 @@
 import type { ByteReader, ByteWriter } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Logger } from '@reknit/runtime';
-import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Group } from '../group/group.js';
 import { beginPart, endPart, PartKind, readAddress, writeAddress } from '../peers/frames.js';
 import type { StartError } from '../start-error.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import { lostWriteError } from '../storage/exclusions.js';
-import { speaks } from './level.js';
 import type { Membership } from './membership.js';
 
 export interface QuarantineHost {
@@ -23,7 +21,6 @@ export interface QuarantineHost {
   readonly hasReturned: boolean;
   readonly membership: Pick<Membership, 'cluster'>;
   readonly groups: Iterable<Group>;
-  readonly reconfiguration: Pick<Reconfiguration, 'applied'>;
   /** Returns the writer for this turn's parts to a peer, or undefined if they would be lost. */
   writer(peer: NodeId): ByteWriter | undefined;
   /** This member itself is quarantined. */
@@ -60,7 +57,7 @@ export class Quarantine {
 
   onPeerUp(peer: NodeId): void {
     if (this.#distrusted.has(peer)) this.#tell(peer);
-    else if (this.#host.hasReturned || speaks(this.#host.reconfiguration.applied, 'log-positions')) this.#sayPositions(peer);
+    else this.#sayPositions(peer);
   }
 
   /** Returns true if the part was consumed or must be ignored. */

@@ -1,11 +1,10 @@
 // Pure functions that compute the next configuration for a change, or refuse it, in etcd's order and with etcd's texts where it
 // has the case. The member that is asked runs them on its own applied record, which the log's compare-and-set makes safe.
 
-import { assert, FEATURES, unreachable } from '@reknit/base';
+import { assert, unreachable } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
-import { speaks } from '../cluster/level.js';
 import { EtcdErrors } from '../errors.js';
 import type { ReportOf } from '../shards/placement.js';
 import { changeTable, removalFailure, type TableChange, tableOf } from '../shards/table-changes.js';
@@ -81,9 +80,7 @@ export function decide(now: Configuration, request: Request, view: ClusterView):
   if (change.kind === 'shards') return changeShards(now, id, change.table, view);
   if (change.kind === 'remove' && change.successor !== undefined) {
     const removal = decide(now, { ...request, change: { kind: 'remove', member: change.member } }, view);
-    // The members' own levels count, because a founder may lose its directory before the cluster's level has risen.
-    const isKnown = view.participants(now).every(({ level }) => level === undefined || level >= FEATURES['deferred-voters']);
-    return removal.kind === 'next' && isKnown ? next(withSuccessor(now, removal.next, change.member, change.successor)) : removal;
+    return removal.kind === 'next' ? next(withSuccessor(now, removal.next, change.member, change.successor)) : removal;
   }
   if (now.plan !== undefined) return withPlan(now, now.plan, request, view);
   switch (change.kind) {
@@ -261,7 +258,7 @@ function withPlan(now: Configuration, plan: Plan, request: Request, view: Cluste
  */
 function deferred(now: Configuration, plan: Plan): Configuration | undefined {
   const hasJoined = now.members.some(({ id, incarnation }) => id === newcomer(plan) && incarnation !== undefined);
-  if (plan.change.kind !== 'add' || hasJoined || !speaks(now, 'deferred-voters')) return undefined;
+  if (plan.change.kind !== 'add' || hasJoined) return undefined;
   return { ...requested(now, plan.id), version: now.version };
 }
 
@@ -299,7 +296,6 @@ function cancel(now: Configuration, request: string, wanted: string | undefined)
  */
 function withdraw(now: Configuration, plan: Plan, request: string): Decision {
   if (plan.withdrawal !== undefined) return refused(underWay(plan, now.members));
-  if (!speaks(now, 'withdrawals')) return refused(tooLate(plan, now.members));
   return next({ ...after(now), plan: { ...plan, withdrawal: request } });
 }
 
@@ -384,9 +380,6 @@ const underWay = (plan: Plan, members: readonly MemberRecord[]): Failure => ({
   detailCode: 'store.change-under-way' satisfies MessageCode,
   message: `reknit: a reconfiguration is under way: ${describePlan(plan, members)}; wait for its end, or end it with  reknit member cancel`,
 });
-
-const tooLate = (plan: Plan, members: readonly MemberRecord[]): Failure =>
-  precondition(`reknit: too late to cancel ${describePlan(plan, members)}; undo it with another change once it is done`);
 
 const notAVoter = ({ id, name }: MemberRecord): Failure =>
   precondition(`reknit: member ${name || id} does not vote, so it cannot be replaced; remove it and add another`);

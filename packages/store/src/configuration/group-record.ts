@@ -32,7 +32,7 @@ export interface GroupRecord {
   readonly alarms: readonly Alarm[];
   /** It is undefined until the first user or role is added. */
   readonly auth: AuthRecord | undefined;
-  /** It is brought up to date before each flush, from level 9 on. */
+  /** It is brought up to date before each flush. Versions before 0.6.0 stored none. */
   readonly history?: StoredHistory | undefined;
 }
 

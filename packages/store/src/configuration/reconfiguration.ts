@@ -1,11 +1,10 @@
 // Carries out changes of members and protocol on this member. A request becomes an entry of `_system`, and each member carries
 // out that record in the groups that it leads. Nobody sends commands: every member keeps comparing what is with what is planned.
 // So a new leader continues where the old one died, and every step may be done twice.
-import { type ByteReader, type ByteWriter, FIRST_LEVEL, type Millis } from '@reknit/base';
+import { type ByteReader, type ByteWriter, FLOOR_LEVEL, type Millis } from '@reknit/base';
 import type { ConfigurationEpoch, Epoch, NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import { agentsIn, hasFleet } from '../cluster/agents.js';
-import { levelOf } from '../cluster/level.js';
 import type { Group } from '../group/group.js';
 import { mostUpToDate } from '../group/leadership.js';
 import { KEYSPACES, type KeyspaceName } from '../options.js';
@@ -33,6 +32,8 @@ export interface ReconfigurationHost {
   reaches(node: NodeId): boolean;
   /** Returns the level that the member reports, or undefined while it is not linked. */
   levelOf(node: NodeId): number | undefined;
+  /** Tells whether the data of this level below the floor are saved. Otherwise it sees to that. */
+  hasWayBack(level: number): boolean;
   readonly reportOf: ReportOf;
   writer(peer: NodeId): ByteWriter | undefined;
   upPeers(): Iterable<NodeId>;
@@ -175,12 +176,13 @@ export class Reconfiguration {
   /** Raises the cluster's level where that needs no operator. */
   #raiseLevel(): void {
     const now = this.applied;
-    if (this.#proposing || now === undefined || now.plan !== undefined) return;
-    const own = this.#host.levelOf(this.#host.self) ?? FIRST_LEVEL;
+    if (this.#proposing || now === undefined) return;
+    const own = this.#host.levelOf(this.#host.self) ?? FLOOR_LEVEL;
     const system = this.#host.group('_system');
-    if (system?.status.role !== 'leader' || levelOf(now) >= own) return;
-    const level = risesTo(now, this.participants(now), hasFleet(system));
+    if (system?.status.role !== 'leader' || (now.level ?? 0) >= own) return;
+    const level = risesTo(now, { own, participants: this.participants(now), isFleet: hasFleet(system) });
     if (level === undefined) return;
+    if (now.level !== undefined && now.level < FLOOR_LEVEL && !this.#host.hasWayBack(now.level)) return;
     this.#proposing = true;
     this.#requests.propose(
       (current) => (current.version === now.version ? { ...now, version: now.version + 1, level } : undefined),

@@ -1,7 +1,7 @@
 // The configuration of the cluster: one record that `_system` replicates beside its keys. An entry carries the version that
 // it expects and the whole next record, so applying it is a comparison, and it is the same bytes on every member. Version 0
 // is the genesis and is nowhere stored: every member computes it from what it began with.
-import { FIRST_LEVEL, FORMATS, formatAt, utf8Decode, utf8Encode } from '@reknit/base';
+import { FLOOR_LEVEL, FORMATS, formatAt, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId, ProtocolName } from '@reknit/consensus';
 import type { ShardTable } from '../shards/table.js';
 import { readTable } from '../shards/table-format.js';
@@ -55,7 +55,7 @@ export interface Configuration {
   /** Ids are never given twice, and what they belonged to never comes back. */
   readonly removed: readonly NodeId[];
   readonly plan?: Plan | undefined;
-  /** The level of the formats and features in use, by default the first. See cluster/level.ts. */
+  /** The level of the formats and features in use. It is absent in the first moments of a new cluster. See cluster/level.ts. */
   readonly level?: number | undefined;
   /** The ids of the latest requests, newest last. Repeating one changes nothing. */
   readonly requests: readonly string[];
@@ -73,7 +73,7 @@ export interface ConfigurationEntry {
 
 /** Returns the form for logs, states, files and messages, in the format of the configuration's own level. */
 export const storedConfiguration = (configuration: Configuration): object => ({
-  format: formatAt('configuration', configuration.level ?? FIRST_LEVEL),
+  format: formatAt('configuration', configuration.level ?? FLOOR_LEVEL),
   ...configuration,
 });
 

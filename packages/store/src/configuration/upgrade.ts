@@ -1,10 +1,12 @@
 // Decides when the cluster's level rises. Every member and agent must speak the higher level. On several hosts an operator must
 // also declare the upgrade finished, because there is no way back to the older version.
+//
+// Below the floor only members of one version link (cluster/level.ts). A leader then proves that a majority has left the older version
+// behind, so the level rises without an operator and without the other members, which it shuts out until they are new too.
 
-import { FIRST_RELEASED_LEVEL } from '@reknit/base';
+import { FLOOR_LEVEL } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import { type Failure, Status } from '@reknit/grpc';
-import { levelOf } from '../cluster/level.js';
 import type { Configuration } from './record.js';
 
 /** A member or agent that reads what the cluster writes. */
@@ -35,16 +37,26 @@ export interface Upgrade {
 /** Returns undefined if nobody speaks a higher level than the cluster uses. */
 export function upgradeOf(now: Configuration, participants: readonly UpgradeParticipant[]): Upgrade | undefined {
   const to = Math.max(...participants.map(({ level = 0 }) => level));
-  return to <= levelOf(now) ? undefined : { to, waitsFor: participants.filter(({ level }) => level !== to) };
+  return now.level === undefined || to <= now.level
+    ? undefined
+    : { to, waitsFor: participants.filter(({ level }) => level !== to) };
+}
+
+interface Situation {
+  /** The level that the leader speaks. */
+  readonly own: number;
+  readonly participants: readonly UpgradeParticipant[];
+  readonly isFleet: boolean;
 }
 
 /** Returns the level to which the cluster may now rise without an operator, if any. */
-export function risesTo(now: Configuration, participants: readonly UpgradeParticipant[], isFleet: boolean): number | undefined {
+export function risesTo(now: Configuration, { own, participants, isFleet }: Situation): number | undefined {
+  if (now.level === undefined) return own;
+  if (now.level < FLOOR_LEVEL)
+    return participants.every(({ kind, level = 0 }) => kind === 'member' || level >= own) ? own : undefined;
+  if (now.plan !== undefined || isFleet || !isOnOneHost(now, participants)) return undefined;
   const spoken = Math.min(...participants.map(({ level = 0 }) => level));
-  // A new cluster has no older version to go back to.
-  const isFree = now.level === undefined || (!isFleet && isOnOneHost(now, participants));
-  const level = isFree ? spoken : Math.min(spoken, FIRST_RELEASED_LEVEL);
-  return level > levelOf(now) ? level : undefined;
+  return spoken > now.level ? spoken : undefined;
 }
 
 /** Only loopback addresses prove a single host. Anything else counts as several hosts. */

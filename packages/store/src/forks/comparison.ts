@@ -5,7 +5,7 @@
 //  2. The replica hears a peer only while that peer's last report agrees with this history.
 //  3. While any peer is ignored, fork-guard.ts has all of them asked again, and judges the answers.
 //  4. `default` takes no further part in an epoch that a peer has left, if the member is going to follow that peer.
-import { type ByteReader, EMPTY_BYTES, speaks } from '@reknit/base';
+import { type ByteReader, EMPTY_BYTES } from '@reknit/base';
 import type {
   Entry,
   Epoch,
@@ -15,7 +15,6 @@ import type {
   ReconfigurableStatus,
   Round,
 } from '@reknit/consensus';
-import { levelOf } from '../cluster/level.js';
 import { groupRecordOf, writeGroupRecordLazily } from '../configuration/group-record.js';
 import { Operation } from '../group/envelope.js';
 import type { GroupHost, GroupOptions } from '../group/group-host.js';
@@ -28,7 +27,7 @@ import { type Outline, outlineFrom, outlineOf } from './outline.js';
 import { type HistoryReport, readReport, writeReport } from './report.js';
 import { isIgnored, type Standing, standingOf } from './standing.js';
 
-/** An older version ignores an unknown part only if it is of another epoch. */
+/** A report belongs to no epoch. */
 const NO_EPOCH = 0 as Epoch;
 /** A leader writes at most so many empty entries for each report of a peer that is ahead of it. */
 const FILLERS_MAX = 64;
@@ -76,7 +75,8 @@ export class Comparison {
   /** The own time at which a snapshot was last seen to be on its way here. */
   #fetchedAt = Number.NEGATIVE_INFINITY;
   #loggedEndOf: Epoch | undefined;
-  #isEnabled = false;
+  /** It is false until the first turn, in which every peer gets a report. */
+  #hasBegun = false;
   #hasNewMarks = false;
   /** The majority has another history, so the replica hears nobody any more. */
   isOutvoted: boolean;
@@ -103,7 +103,7 @@ export class Comparison {
   /** Puts the history into the state, which is about to be flushed. */
   store(): void {
     const { space } = this.#group;
-    if (this.#enabled()) writeGroupRecordLazily(space, { ...groupRecordOf(space), history: this.#history.toStored() });
+    writeGroupRecordLazily(space, { ...groupRecordOf(space), history: this.#history.toStored() });
   }
 
   onApplied(entry: Entry, epoch: number): void {
@@ -114,7 +114,6 @@ export class Comparison {
   afterApplying(): void {
     if (!this.#hasNewMarks) return;
     this.#hasNewMarks = false;
-    if (!this.#enabled()) return;
     const own = outlineOf(this.#history, this.#group.log);
     for (const [id, peer] of this.#peers) {
       if (peer.report === undefined || peer.standing.kind !== 'agrees') continue;
@@ -139,9 +138,7 @@ export class Comparison {
       return (
         peer.standing.kind === 'agrees' && !this.#hasOtherPlan(id, peer.report) && !this.#host.forks.shuns(id, this.#group.name)
       );
-    // An older version must still learn that it is too old.
-    const canReport = speaks(this.#host.forks.levelOf(id) ?? Number.POSITIVE_INFINITY, 'history-checks');
-    if (this.#enabled() && canReport && this.#awaitsReports) this.#ask(id);
+    if (this.#awaitsReports) this.#ask(id);
     else peer.standing = { kind: 'agrees' };
     return peer.standing.kind === 'agrees';
   }
@@ -199,8 +196,6 @@ export class Comparison {
   onReport(id: NodeId, reader: ByteReader): void {
     const [report, peer] = [readReport(reader), this.#peer(id)];
     peer.unanswered = 0;
-    // A report proves the level to a member whose `_system` lags behind.
-    this.#enable();
     if (report.asks) {
       peer.needsWhole = true;
       this.#owed.add(id);
@@ -292,7 +287,8 @@ export class Comparison {
 
   /** Writes the reports that must precede this turn's messages. */
   beforeSending(effects: ReconfigurableEffects): void {
-    if (!this.#enabled()) return;
+    if (!this.#hasBegun) this.#oweAll();
+    this.#hasBegun = true;
     if (this.#leadsAnew(effects)) {
       const own = this.#replica.status();
       if (own.role === 'leader') this.#leadership.note(this.#host.self, own);
@@ -373,16 +369,6 @@ export class Comparison {
     this.#peers.set(id, peer);
     this.#owed.add(id);
     return peer;
-  }
-
-  #enabled(): boolean {
-    if (!this.#isEnabled && speaks(levelOf(this.#host.directory.configuration), 'history-checks')) this.#enable();
-    return this.#isEnabled;
-  }
-
-  #enable(): void {
-    if (!this.#isEnabled) this.#oweAll();
-    this.#isEnabled = true;
   }
 
   // What fork-guard.ts judges

@@ -3,7 +3,6 @@
 // members at once. They stay members for as long as a shard needs them, and their successors get the votes.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import { speaks } from '../cluster/level.js';
 import type { CheckedMember } from '../cluster/self-heal/self-checks.js';
 import { suspending } from '../configuration/changes.js';
 import { voterIds } from '../configuration/plans.js';
@@ -47,7 +46,7 @@ export class CrossedForks {
   #crossedIn(now: Configuration | undefined): readonly NodeId[] | undefined {
     const { self, shards } = this.#member;
     const { leavingPeers } = this.#forks;
-    if (now === undefined || leavingPeers.size === 0 || !speaks(now, 'fork-repairs')) return undefined;
+    if (now === undefined || leavingPeers.size === 0) return undefined;
     const voters = voterIds(now.members);
     const forked = voters.filter((id) => !this.#forks.takesPart(id));
     const isKnown = voters.every((id) => shards.answers(id)) && forked.every((id) => leavingPeers.has(id));

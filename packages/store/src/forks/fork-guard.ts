@@ -8,7 +8,6 @@
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
-import { speaks } from '../cluster/level.js';
 import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group/group-set.js';
 import type { GroupName } from '../options.js';
@@ -30,8 +29,8 @@ export interface ForkGuardHost {
   readonly self: NodeId;
   readonly directory: DataDirectory;
   readonly groups: GroupSet;
-  /** Returns the level that a peer speaks, if it has said so. */
-  levelOf(peer: NodeId): number | undefined;
+  /** Tells whether the peer is linked and has sent a pulse. */
+  isHeard(peer: NodeId): boolean;
   fail(error: StartError): void;
 }
 
@@ -77,7 +76,6 @@ export class ForkGuard {
     return this.#kept;
   }
 
-  readonly levelOf = (peer: NodeId): number | undefined => this.#host.levelOf(peer);
   readonly isOutvotedIn = (name: string): boolean => this.#forks.some(({ keyspace }) => keyspace === name);
 
   /** `_system` plans the epochs of all groups, and `default` shares its epochs. So `_system` goes first, and only where `default` can follow. */
@@ -232,21 +230,21 @@ export class ForkGuard {
       const { report, unanswered = 0 } = comparison.peers.get(id) ?? {};
       // A peer that hangs answers for `_system` neither.
       const hasClosed = unanswered > (peers.get(id)?.unanswered ?? 0) + 2 * ROUNDS_PER_STEP;
-      return this.levelOf(id) !== undefined && (report === undefined || hasClosed);
+      return this.#host.isHeard(id) && (report === undefined || hasClosed);
     };
     const others = status.stage.voters.filter((id) => id !== this.#host.self);
     const isLeaving = (id: NodeId): boolean => comparison.peers.get(id)?.report?.isLeaving === true;
     // If no voter that stays is linked, the replicas of the majority have no vote, and are the ones to ask.
-    const isForsaken = others.every((id) => isLeaving(id) || this.levelOf(id) === undefined);
+    const isForsaken = others.every((id) => isLeaving(id) || !this.#host.isHeard(id));
     const asked = isForsaken ? [...comparison.peers].flatMap(([id, { report }]) => (report === undefined ? [] : id)) : others;
     // Other members hold the places of all its voters.
     const linked = [...peers.values()].filter(({ report }) => report !== undefined).length;
-    const isUnknown = others.every((id) => this.levelOf(id) === undefined) && linked + 1 >= system.status.stage.voters.length;
+    const isUnknown = others.every((id) => !this.#host.isHeard(id)) && linked + 1 >= system.status.stage.voters.length;
     return !this.followsTable && (asked.some(lacksIt) || (isUnknown && others.length > 0));
   }
 
   #leaveIfSpare(): void {
-    const { runtime, directory, groups, self } = this.#host;
+    const { runtime, groups, self } = this.#host;
     const sound = [...groups].filter(({ comparison }) => !comparison.isOutvoted);
     for (const group of sound) {
       const successor = this.#successorIn(group);
@@ -258,7 +256,7 @@ export class ForkGuard {
       agreeingVoters(group, (id) => id > self).length <= group.status.stage.voters.length / 2;
     const needing = sound.filter((group) => needs(group) && !goesOnWithout(group) && !this.#isOnlyInFork(group));
     const shards = needing.filter((group) => !groups.core.includes(group)).map(({ address }) => address);
-    this.handsOver = speaks(directory.configuration, 'fork-repairs') ? shards : [];
+    this.handsOver = shards;
     const isDeadlock = this.handsOver.length > 0 && needing.every((group) => this.#cannotHandOver(group));
     this.#deadlockRounds = isDeadlock ? this.#deadlockRounds + 1 : 0;
     if (this.#deadlockRounds === ROUNDS_IN_DEADLOCK)

@@ -7,7 +7,6 @@ import type { NodeId } from '@reknit/consensus';
 import { addressOfUrl } from '@reknit/runtime';
 import { askHolders, type Holdings, ranked } from '../api/keyspaces/survey.js';
 import { askToJoin } from '../cluster/join.js';
-import { speaks } from '../cluster/level.js';
 import { heardIn, inquiryOf } from '../cluster/self-heal/inquiry.js';
 import type { CheckedMember } from '../cluster/self-heal/self-checks.js';
 import type { Group } from '../group/group.js';
@@ -45,8 +44,8 @@ export class StrandedShards {
   tick(own: Millis): void {
     if (own < this.#lookAt) return;
     this.#lookAt = own + LOOK_EVERY;
-    const { shards, directory } = this.#member;
-    const mayAct = this.#member.group('_system')?.hasLeader === true && speaks(directory.configuration, 'fork-repairs');
+    const { shards } = this.#member;
+    const mayAct = this.#member.group('_system')?.hasLeader === true;
     for (const { shard } of shardsOf(shards.table)) {
       const replica = shards.replicas.of(shard.id);
       if (replica === undefined) continue;

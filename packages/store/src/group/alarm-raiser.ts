@@ -8,8 +8,6 @@ import type { WriteWaiter } from './writes.js';
 
 export interface AlarmRaiserHost {
   raised(): readonly Alarm[];
-  /** Tells whether every member knows alarms. */
-  mayRaise(): boolean;
   write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void;
 }
 
@@ -33,7 +31,7 @@ export class AlarmRaiser {
 
   #change(action: number, { member, kind }: Alarm, changed: () => void): void {
     const name = `${kind} ${member}`;
-    if (this.#underWay.has(name) || !this.#host.mayRaise()) return;
+    if (this.#underWay.has(name)) return;
     const isRaised = this.#host.raised().some((alarm) => alarm.member === member && alarm.kind === kind);
     if (isRaised === (action === AlarmAction.ACTIVATE)) return;
     this.#underWay.add(name);

@@ -31,7 +31,6 @@ interface MemberForks {
   mayFollow(peer: NodeId): boolean;
   /** Tells whether that group must ignore the peer because of a fork in another. */
   shuns(peer: NodeId, name: GroupName): boolean;
-  levelOf(peer: NodeId): number | undefined;
   watch(): void;
 }
 
@@ -56,8 +55,8 @@ export interface GroupHost {
   readonly leaseClock?: LeaseClock | undefined;
   /** Returns the clock minus the time in which this member did not run. Time-outs use it, so that a stall expires nothing. */
   ownTime(): Millis;
-  /** Returns a cluster level that the peer is known to have reached. */
-  levelUsedBy?(peer: NodeId): number;
+  /** Tells whether the peer is known to use all features of the floor. */
+  usesFloor(peer: NodeId): boolean;
   /** Asks for a turn of this group soon. Call it before the replica gets an input, because a shard may be asleep. */
   wake(): void;
   /** A stop-sign or a snapshot has moved the group to another epoch. */

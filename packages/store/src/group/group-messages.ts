@@ -1,5 +1,5 @@
 // Writes a group's messages into the frames that leave at the end of a turn, and reads the requests of its peers.
-import { type ByteReader, type ByteWriter, FEATURES, MalformedBytesError } from '@reknit/base';
+import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
 import type { Epoch, NodeId, Outbound, Protocol } from '@reknit/consensus';
 import type { LogIdentity } from '@reknit/wal';
 import type { CopyChannel } from '../peers/copy-link.js';
@@ -11,12 +11,6 @@ import type { Writes } from './writes.js';
 
 /** A link of 100 Mbit/s sends this much in about a tenth of a second. */
 const FORWARD_BEHIND_MAX = 1024 * 1024;
-
-/** Whoever asks checks the level first. The question proves the level to a member whose `_system` lags behind. */
-const LEVEL_OF_PART: Readonly<Record<number, () => number>> = {
-  [PartKind.leaseAges]: () => FEATURES['lease-ages'],
-  [PartKind.history]: () => FEATURES['history-checks'],
-};
 
 export class GroupSender {
   readonly #identity: () => LogIdentity;
@@ -74,7 +68,7 @@ export class GroupSender {
   }
 
   #writePart(writer: ByteWriter, kind: number, write: (writer: ByteWriter) => void, epoch?: Epoch): void {
-    const lengthAt = beginPart(writer, kind, LEVEL_OF_PART[kind]);
+    const lengthAt = beginPart(writer, kind);
     const identity = this.#identity();
     writeAddress(writer, epoch === undefined || epoch === identity.epoch ? identity : { ...identity, epoch });
     write(writer);

@@ -1,7 +1,7 @@
 // One replicated group (a keyspace) on this member. It feeds the protocol's replica and carries out the replica's effects in order.
 // It does nothing by itself: the member gives it turns. The sections below follow the pipeline that member.ts describes.
 
-import { assert, type ByteReader, type Millis, mayWrite, speaks } from '@reknit/base';
+import { assert, type ByteReader, type Millis, mayWrite } from '@reknit/base';
 import {
   type BeginEffect,
   type ConfigurationEpoch,
@@ -100,7 +100,6 @@ export class Group implements Timed {
     this.auth = new GroupAuth(space, host.runtime.clock, host.options.tokens);
     this.alarmRaiser = new AlarmRaiser({
       raised: () => this.alarms.raised,
-      mayRaise: () => speaks(this.#level(), 'alarms'),
       write: (operation, request, waiter) => this.write(operation, request, waiter),
     });
     const quota = quotaOf(host, this, () => this.#machine.maintenance.flushSoon());
@@ -141,10 +140,7 @@ export class Group implements Timed {
 
   write(operation: Operation, request: Uint8Array, waiter: WriteWaiter): void {
     if (this.#closed) return waiter.failed(EtcdErrors.stopped);
-    // Enabled users prove that the level has risen, even if `_system` lags behind on this member.
-    const known =
-      mayWrite('operation', operation, this.#level) || (this.auth.access.enabled && operation <= Operation.withCaller);
-    assert(known, 'an operation is written once every member knows it');
+    assert(mayWrite('operation', operation, this.#level), 'an operation is written once every member knows it');
     const refused = this.alarms.writeRefusal(operation, request);
     if (refused !== undefined) return waiter.failed(refused);
     this.#writes.submit(operation, request, this.#host.ownTime() + this.requestTimeout, waiter);

@@ -3,7 +3,6 @@
 import type { Millis } from '@reknit/base';
 import type { Index, NodeId, ReconfigurableInput, Round, SnapshotOffer } from '@reknit/consensus';
 import type { AppliedPosition } from '@reknit/mvcc';
-import { speaks } from '../cluster/level.js';
 import { type EpochRecord, groupRecordOf } from '../configuration/group-record.js';
 import { PartKind } from '../peers/frames.js';
 import type { CopyLimit } from './copy-pace.js';
@@ -78,12 +77,10 @@ export class SnapshotInstaller {
     this.snapshots.fetch(offer.from, offer.index, this.#host.ownTime());
   }
 
-  /** Members of an older version take pieces only on the main link. */
   #connect(sender: GroupSender, to: NodeId, onOpen: () => void): PieceChannel {
-    const { directory, links } = this.#host;
-    const channel = speaks(directory.configuration, 'copy-links') ? links.openCopy(to, onOpen) : undefined;
-    if (channel === undefined)
-      return { send: (write) => sender.sendAtOnce(to, PartKind.snapshotPiece, write), close: () => undefined };
+    const channel = this.#host.links.openCopy(to, onOpen);
+    // Nothing reaches a node that is no peer any more.
+    if (channel === undefined) return { send: () => undefined, close: () => undefined };
     return { send: (write) => sender.sendPiece(channel, write), close: () => channel.close() };
   }
 

@@ -1,8 +1,7 @@
 // Connects a group's writes and leases to its replica, its peers and its member.
-import { type Millis, speaks } from '@reknit/base';
-import type { NodeId, ReconfigurableReplica, ReconfigurableStatus } from '@reknit/consensus';
+import type { Millis } from '@reknit/base';
+import type { ReconfigurableReplica, ReconfigurableStatus } from '@reknit/consensus';
 import type { KeySpace } from '@reknit/mvcc';
-import { levelOf } from '../cluster/level.js';
 import type { GroupName } from '../options.js';
 import type { Alarms } from './alarms.js';
 import type { GroupHost, GroupOptions } from './group-host.js';
@@ -47,8 +46,6 @@ interface LeasedGroup {
 }
 
 export function createLeases({ host, shard, replica, sender }: Wiring, group: LeasedGroup): GroupLeases {
-  const levelUsedBy = (member: NodeId): number =>
-    member === host.self ? levelOf(host.directory.configuration) : (host.levelUsedBy?.(member) ?? 0);
   return new GroupLeases(group.space, {
     self: host.self,
     origin: host.origin,
@@ -56,8 +53,7 @@ export function createLeases({ host, shard, replica, sender }: Wiring, group: Le
     opensAt: shard?.opensAt,
     clock: host.leaseClock,
     electionTimeout: host.options.electionTimeout,
-    usesWitnesses: (member) => speaks(levelUsedBy(member), 'lease-ages'),
-    recallsAges: () => speaks(levelUsedBy(host.self), 'lease-recall'),
+    tellsRenewals: host.usesFloor,
     onAge: (id, age) => host.options.observer?.leaseAge?.(group.name, { id, age }, group.status.round, group.status.epoch),
     now: () => host.runtime.clock.now(),
     ownTime: host.ownTime,

@@ -6,7 +6,7 @@
 // Waking up costs an idle member more than its work does. So a member that leads nothing sends its pulses when its leader's arrives:
 // they share a frame with the answer to the heartbeat, and all input of an interval comes at once.
 
-import { type ByteReader, FIRST_LEVEL, type Millis, speaks } from '@reknit/base';
+import { type ByteReader, FLOOR_LEVEL, type Millis } from '@reknit/base';
 import { type NodeId, nextBeat } from '@reknit/consensus';
 import { type Change, FadingMax, FailureDetector, RecentQuantile } from '@reknit/failure-detector';
 import type { Logger } from '@reknit/runtime';
@@ -114,7 +114,7 @@ export class PeerMonitor {
   /** The last pulse of each peer whose link is up. */
   readonly #pulses = new Map<NodeId, Pulse>();
   /** These outlast a link, because a member's stored level never falls. */
-  readonly #usedLevels = new Map<NodeId, number>();
+  readonly #usersOfFloor = new Set<NodeId>();
   readonly #pulseInterval: Millis;
   #pulseAt: Millis;
   /** The own time at which a leader's pulse last caused this member's. */
@@ -166,14 +166,14 @@ export class PeerMonitor {
   onPulse(peer: NodeId, reader: ByteReader, now: Millis): void {
     const lostShare = reader.u32() / SHARE_UNIT;
     this.#detector.admitted(peer, 2 * Math.max(0, reader.u32() - USUAL_LATENESS_HEARTBEATS * this.#options.heartbeatInterval));
-    // An older version sends fewer fields, and a newer one may send more.
-    const hasRoom = reader.remaining === 0 || reader.bool();
-    const level = reader.remaining === 0 ? FIRST_LEVEL : reader.u32();
+    const hasRoom = reader.bool();
+    const level = reader.u32();
+    // Version 0.7.0 sends fewer fields until it has stored the level of its cluster, and a newer one may send more.
     const sentAt = reader.remaining === 0 ? 0 : reader.u32();
     const echo = reader.remaining === 0 ? 0 : reader.u32();
     const placement =
       reader.remaining === 0 ? DEFAULT_PLACEMENT : { weight: Math.max(1, reader.u32()), domain: reader.string() || undefined };
-    if (reader.remaining > 0) this.#usedLevels.set(peer, reader.u32());
+    if (reader.remaining > 0 && reader.u32() >= FLOOR_LEVEL) this.#usersOfFloor.add(peer);
     this.#pulses.set(peer, { at: now, lostShare, hasRoom, level, sentAt, placement });
     if (echo !== 0) this.#options.meters?.peerRoundTrip?.(peer, Math.max(0, (timestamp(now) - echo) | 0) / 1000);
   }
@@ -247,9 +247,9 @@ export class PeerMonitor {
     return this.#pulses.get(peer)?.level;
   }
 
-  /** Returns a cluster level that the peer is known to have stored. Pulses tell it from level 7 on. */
-  levelUsedBy(peer: NodeId): number {
-    return this.#usedLevels.get(peer) ?? FIRST_LEVEL;
+  /** Tells whether the peer has said that it uses all features of the floor. */
+  usesFloor(peer: NodeId): boolean {
+    return this.#usersOfFloor.has(peer);
   }
 
   /** Returns undefined while the peer is not linked. */
@@ -274,14 +274,11 @@ export class PeerMonitor {
       .u32(Math.round(this.#lateness.value(now)))
       .bool(this.#host.diskSpace.scarcity === undefined)
       .u32(this.#options.level);
-    // Each of these pairs is sent only if it is used, or if a later one follows.
-    const usedLevel = this.#host.usedLevel();
-    const tellsLevel = speaks(usedLevel, 'lease-ages');
-    const { meters, placement = tellsLevel ? DEFAULT_PLACEMENT : undefined } = this.#options;
-    if (meters?.peerRoundTrip !== undefined) writer.u32(timestamp(now)).u32(this.#echo(peer, now));
-    else if (placement !== undefined) writer.u32(0).u32(0);
-    if (placement !== undefined) writer.u32(placement.weight).string(placement.domain ?? '');
-    if (tellsLevel) writer.u32(usedLevel);
+    const { meters, placement = DEFAULT_PLACEMENT } = this.#options;
+    if (meters?.peerRoundTrip === undefined) writer.u32(0).u32(0);
+    else writer.u32(timestamp(now)).u32(this.#echo(peer, now));
+    writer.u32(placement.weight).string(placement.domain ?? '');
+    writer.u32(Math.max(FLOOR_LEVEL, this.#host.usedLevel()));
     endPart(writer, lengthAt);
   }
 

@@ -9,7 +9,7 @@
 // They cover `default` and the shards, one group at a time. At the start the shards are checked while the member serves, so that one
 // without a majority holds up no other, and a difference raises CORRUPT. `_system` is left to the agents, because an alarm there
 // would refuse the writes that its repair needs.
-import { type Millis, speaks } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Membership } from '../cluster/membership.js';
 import type { Group } from '../group/group.js';
@@ -21,7 +21,7 @@ import type { Digests, HashExchange, HashExchangeHost } from './hash-exchange.js
 /** A member that starts beside a quorum knows its leader well within this time. */
 const LEADER_EXPECTED_WITHIN: Millis = 5000;
 
-export interface CorruptionChecksHost extends Pick<HashExchangeHost, 'runtime' | 'self' | 'level'> {
+export interface CorruptionChecksHost extends Pick<HashExchangeHost, 'runtime' | 'self'> {
   readonly options: Pick<MemberOptions, 'corruptionChecks' | 'dataDirectory'>;
   readonly membership: Pick<Membership, 'cluster'>;
   readonly groups: GroupSet;
@@ -71,21 +71,17 @@ export class CorruptionChecks {
     const { interval, compactHashInterval } = this.#host.options.corruptionChecks ?? {};
     if (this.#shardsAwaitFirstCheck) {
       this.#shardsAwaitFirstCheck = false;
-      for (const shard of this.#shards()) this.#checkOnceCaughtUp(shard);
+      for (const shard of this.#host.groups.shards) this.#checkOnceCaughtUp(shard);
     }
     if (now >= this.#periodicAt) {
       this.#periodicAt = after(now, interval);
-      this.#schedule([group, ...this.#shards()], 'periodic');
+      this.#schedule([group, ...this.#host.groups.shards], 'periodic');
     }
     if (now >= this.#compactHashAt) {
       this.#compactHashAt = after(now, compactHashInterval);
-      this.#schedule([group, ...this.#shards()], 'compact-hash');
+      this.#schedule([group, ...this.#host.groups.shards], 'compact-hash');
     }
     this.#beginNext();
-  }
-
-  #shards(): Iterable<Group> {
-    return speaks(this.#host.level(), 'shard-hash-checks') ? this.#host.groups.shards : [];
   }
 
   #checkOnceCaughtUp(shard: Group): void {
@@ -135,7 +131,6 @@ export class CorruptionChecks {
     // An empty keyspace is at revision 1.
     this.#initial = revision > 1 ? 'comparing' : 'passed';
     if (this.#initial === 'passed') return;
-    if (!speaks(this.#host.level(), 'hash-checks')) return this.#endInitialCheck(group, revision, new Map());
     this.#exchange.compare({
       group,
       revision,
@@ -159,7 +154,7 @@ export class CorruptionChecks {
 
   #compare(group: Group, revision: number, allAgree?: () => void): void {
     const peers = this.#peers(group);
-    if (peers.length === 0 || !speaks(this.#host.level(), 'hash-checks')) return;
+    if (peers.length === 0) return;
     const done = (digests: Digests): void => {
       if (group.closed) return;
       if (new Set(digests.values()).size > 1) this.#onDifference(group, revision, digests);

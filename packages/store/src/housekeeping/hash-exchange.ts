@@ -25,8 +25,6 @@ export interface HashExchangeHost {
   readonly slices: Slices;
   readonly links: Pick<PeerLinks, 'writer'>;
   readonly scrubber: Pick<Scrubber, 'stateDamaged'>;
-  /** Returns the cluster's level as this member knows it. */
-  level(): number;
   closed(): boolean;
 }
 
@@ -76,7 +74,7 @@ export class HashExchange {
     return this.#round !== undefined;
   }
 
-  /** No entry may be half applied, and the cluster's level must allow the parts. */
+  /** No entry may be half applied. */
   compare(comparison: Comparison): void {
     const { runtime, self } = this.#host;
     const { group, revision, peers } = comparison;
@@ -102,9 +100,8 @@ export class HashExchange {
     this.#questions.set(from, { question, hashing: false });
   }
 
-  /** @param mayAnswer whether this member knows that the cluster's level allows the parts */
-  tick(now: Millis, mayAnswer: boolean): void {
-    if (mayAnswer) this.#hashWhatIsDue();
+  tick(now: Millis): void {
+    this.#hashWhatIsDue();
     const round = this.#round;
     if (round === undefined) return;
     const { question, comparison, unasked, awaited, digests } = round;
@@ -178,7 +175,7 @@ export class HashExchange {
   #send(to: NodeId, kind: number, { group, round }: Question, write: (writer: ByteWriter) => unknown): boolean {
     const writer = this.#host.links.writer(to);
     if (writer === undefined) return false;
-    const lengthAt = beginPart(writer, kind, this.#host.level);
+    const lengthAt = beginPart(writer, kind);
     writeAddress(writer, group.identity);
     write(writer.u32(round));
     endPart(writer, lengthAt);

@@ -1,6 +1,6 @@
 // The upkeep that an operator of etcd expects: automatic compaction, defragmentation and corruption checks. `default` is
 // compacted only on request. `_system` and the shards are always compacted, the shards on the schedule of `default` if it has one.
-import { type ByteReader, type Millis, speaks } from '@reknit/base';
+import type { ByteReader, Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { Failure } from '@reknit/grpc';
 import type { Group } from '../group/group.js';
@@ -89,7 +89,7 @@ export class Housekeeping {
     for (const shard of this.#host.groups.shards.awake)
       if (shard.alarms.raised.length > 0) repairDivergedReplica(shard, this.#host.self, this.#host.runtime.log);
     this.#checks.tick(group, now);
-    this.#exchange.tick(now, speaks(this.#host.level(), 'hash-checks'));
+    this.#exchange.tick(now);
   }
 
   #tickShards(now: Millis): void {

@@ -1,5 +1,5 @@
 // After the handshake, a member sends each peer one frame a turn, which consists of typed parts.
-import { assert, ByteReader, type ByteWriter, FIRST_LEVEL, MalformedBytesError, mayWrite } from '@reknit/base';
+import { assert, ByteReader, type ByteWriter, FLOOR_LEVEL, MalformedBytesError, mayWrite } from '@reknit/base';
 import type { GroupId } from '@reknit/wal';
 
 /**
@@ -94,9 +94,9 @@ export function readParts(frame: Uint8Array, from: number, onPart: (kind: number
 
 /**
  * Begins a part, and returns the position that `endPart` needs to fill in its length.
- * @param level returns the cluster's level, for kinds that need more than the first
+ * @param level returns the cluster's level, for kinds that need more than the floor
  */
-export function beginPart(writer: ByteWriter, kind: number, level: () => number = FIRST): number {
+export function beginPart(writer: ByteWriter, kind: number, level: () => number = FLOOR): number {
   if (!mayWrite('part', kind, level)) assert(false, 'a part is sent once every member reads it', () => [kind, level()]);
   writer.u8(kind);
   const lengthAt = writer.length;
@@ -104,7 +104,7 @@ export function beginPart(writer: ByteWriter, kind: number, level: () => number 
   return lengthAt;
 }
 
-const FIRST = (): number => FIRST_LEVEL;
+const FLOOR = (): number => FLOOR_LEVEL;
 
 export function endPart(writer: ByteWriter, lengthAt: number): void {
   writer.patchU32(lengthAt, writer.length - lengthAt - 4);

@@ -9,8 +9,8 @@
 // it is told what it needs to be a member (Admitted). A member that is refused as unknown, by one that was away when it was let in,
 // tells it who belongs to the cluster now (News).
 // A session for snapshots (copy-link.ts) is greeted in the same way, but begins with CopyHello.
-// After Welcome the acceptor sends only Receipts, which say that bytes arrive. Welcome announces them in a last byte; a version
-// that knows neither reads past both.
+// Proof and Welcome end with the level that their sender speaks, so a peer that is too old is refused last, after every other objection.
+// After Welcome the acceptor sends only Receipts, which say that bytes arrive.
 // Proofs are HMAC-SHA256 over the whole exchange under the cluster secret, so neither side can be replayed or impersonated.
 
 import { hmac } from '@noble/hashes/hmac.js';
@@ -21,6 +21,7 @@ import {
   ByteWriter,
   type ClusterSecret,
   currentSecret,
+  FLOOR_LEVEL,
   unreachable,
   utf8Encode,
 } from '@reknit/base';
@@ -29,7 +30,7 @@ import { PEER_PROTOCOL_VERSION } from './frames.js';
 const MAGIC = 0x52454b4e;
 /** An applicant sends this instead of a cluster id. */
 export const NO_CLUSTER = 0n;
-/** An applicant that joins by name sends this instead of a boot id. Versions up to 0.3.0 ignore it. */
+/** An applicant that joins by name sends this instead of a boot id. */
 export const BY_NAME = 'by-name';
 /** A self-healing member sends this instead of a boot id to get a Report. Nobody else is sent one. */
 export const INQUIRY = 'inquiry';
@@ -46,7 +47,16 @@ export interface Introduction {
 }
 
 export type RefusalReason =
-  'version' | 'cluster' | 'not-me' | 'unknown-member' | 'secret' | 'incarnation' | 'removed' | 'duplicate' | 'not-ready';
+  | 'version'
+  | 'cluster'
+  | 'not-me'
+  | 'unknown-member'
+  | 'secret'
+  | 'incarnation'
+  | 'removed'
+  | 'duplicate'
+  | 'not-ready'
+  | 'older';
 
 /** The first frame says what the session is for. */
 export type HelloKind = 'hello' | 'copy-hello';
@@ -54,8 +64,8 @@ export type HelloKind = 'hello' | 'copy-hello';
 export type HandshakeFrame =
   | { readonly kind: HelloKind; readonly version: number; readonly introduction: Introduction }
   | { readonly kind: 'challenge'; readonly introduction: Introduction; readonly proof: Uint8Array }
-  | { readonly kind: 'proof'; readonly proof: Uint8Array }
-  | { readonly kind: 'welcome'; readonly sendsReceipts: boolean }
+  | { readonly kind: 'proof'; readonly proof: Uint8Array; readonly level: number }
+  | { readonly kind: 'welcome'; readonly level: number }
   | { readonly kind: 'receipt' }
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly detail: string }
   | { readonly kind: 'admitted'; readonly admission: Uint8Array }
@@ -97,10 +107,11 @@ export function encodeHandshake(frame: HandshakeFrame): Uint8Array {
       writer.bytes(frame.proof);
       break;
     case 'proof':
-      writer.bytes(frame.proof);
+      writer.bytes(frame.proof).u32(frame.level);
       break;
     case 'welcome':
-      writer.bool(frame.sendsReceipts);
+      // The first byte tells 0.7.0 that receipts will follow.
+      writer.bool(true).u32(frame.level);
       break;
     case 'receipt':
       break;
@@ -137,9 +148,10 @@ export function decodeHandshake(bytes: Uint8Array): HandshakeFrame | undefined {
     case 'challenge':
       return { kind, introduction: readIntroduction(reader), proof: reader.bytesView().slice() };
     case 'proof':
-      return { kind, proof: reader.bytesView().slice() };
+      return { kind, proof: reader.bytesView().slice(), level: readLevel(reader) };
     case 'welcome':
-      return { kind, sendsReceipts: reader.remaining > 0 && reader.bool() };
+      if (reader.remaining > 0) reader.bool();
+      return { kind, level: readLevel(reader) };
     case 'receipt':
       return { kind };
     case 'refused':
@@ -206,6 +218,9 @@ export function identityProof(
     utf8Encode(`reknit identity|${challenge}|${name}|${pid}|${startTime}|${incarnation}|${bootId}`),
   );
 }
+
+/** Versions up to 0.7.0 send none. */
+const readLevel = (reader: ByteReader): number => (reader.remaining === 0 ? FLOOR_LEVEL : reader.u32());
 
 function writeIntroduction(writer: ByteWriter, introduction: Introduction): void {
   writer.bigU64(introduction.clusterId).string(introduction.from).string(introduction.to);

@@ -150,7 +150,7 @@ export class IncomingLink implements SessionHandlers {
       this.#isForCopies = frame.kind === 'copy-hello';
       return this.#onHello(frame.version, frame.introduction);
     }
-    if (frame?.kind === 'proof' && state.kind === 'challenged') return this.#onProof(state.hello, state.challenge, frame.proof);
+    if (frame?.kind === 'proof' && state.kind === 'challenged') return this.#onProof(state, frame);
     if (frame?.kind === 'news' && state.kind === 'stranger') this.#handlers.onNews(frame);
     if (frame?.kind === 'objection' && state.kind === 'challenged') this.#onObjection(state, frame);
     this.#session.close();
@@ -174,7 +174,7 @@ export class IncomingLink implements SessionHandlers {
     this.#handlers.onObjection(hello.from as NodeId, reason, detail);
   }
 
-  #onProof(hello: Introduction, challenge: Introduction, proof: Uint8Array): void {
+  #onProof({ hello, challenge }: Challenged, { proof, level }: HandshakeFrame & { kind: 'proof' }): void {
     if (!isProvenBy(proof, this.#directory.secret, 'dialer', hello, challenge)) {
       return this.#refuse('secret', 'the proof of the cluster secret does not hold');
     }
@@ -187,13 +187,15 @@ export class IncomingLink implements SessionHandlers {
     }
     const objection = this.#directory.objection(peer, hello.incarnation);
     if (objection !== undefined) return this.#refuse(objection.reason, objection.detail);
+    if (level < this.#directory.levelForPeers())
+      return this.#refuse('version', `member ${this.#directory.self} runs a newer version of Reknit; start that version here`);
     const verdict = this.#handlers.screen(peer, hello.bootId, this.#session.remoteAddress);
     if (verdict === 'undecided') return this.#session.close();
     if (verdict !== 'peer') return this.#refuse('duplicate', verdict.duplicate);
     this.#state = { kind: 'open', peer, bootId: hello.bootId };
     this.#session.lendsFrames = this.#isForCopies;
     this.#greetingTimer.cancel();
-    this.#send({ kind: 'welcome', sendsReceipts: true });
+    this.#send({ kind: 'welcome', level: this.#directory.level });
     this.#handlers.onOpen(this, peer);
   }
 

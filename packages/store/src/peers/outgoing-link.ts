@@ -36,7 +36,7 @@ const FRAME_BYTES_TARGET = 8 * 1024 * 1024;
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** These refusals can end a member. */
-const MAY_END: ReadonlySet<RefusalReason> = new Set<RefusalReason>(['incarnation', 'removed', 'not-me']);
+const MAY_END: ReadonlySet<RefusalReason> = new Set<RefusalReason>(['incarnation', 'removed', 'not-me', 'older']);
 
 export interface OutgoingHandlers {
   /** The default is 'hello'. */
@@ -59,8 +59,6 @@ interface Greeting {
 
 interface Established {
   readonly session: Session;
-  /** It is false for a peer of an older version, whose silence therefore means nothing. */
-  readonly sendsReceipts: boolean;
   readonly bootId: string;
   receipts: number;
   frameSequence: number;
@@ -100,7 +98,7 @@ export class OutgoingLink {
 
   /** It is undefined without a session, and if nothing shows that its process still runs. */
   get addressee(): Addressee | undefined {
-    if (this.#established?.sendsReceipts !== true) return undefined;
+    if (this.#established === undefined) return undefined;
     const { bootId, receipts, unconfirmedSince = this.#lastTick } = this.#established;
     return this.#lastTick - unconfirmedSince < GONE_AFTER ? { bootId, receipts } : undefined;
   }
@@ -134,7 +132,7 @@ export class OutgoingLink {
   writer(): ByteWriter | undefined {
     const established = this.#established;
     if (established === undefined) return undefined;
-    if (established.sendsReceipts) established.unconfirmedSince ??= this.#lastTick;
+    established.unconfirmedSince ??= this.#lastTick;
     if (established.session.bufferedBytes > BUFFERED_BYTES_MAX) return undefined;
     if (this.#writer.length > FRAME_BYTES_TARGET) this.flush();
     if (this.#writer.length === 0) this.#writer.u32(++established.frameSequence);
@@ -206,15 +204,10 @@ export class OutgoingLink {
         return;
       case 'welcome':
         if (!greeting.challenged || this.open) break;
+        if (frame.level < this.#directory.levelForPeers())
+          return this.#refuse(greeting, 'older', `${this.#dialer.address} runs an older version of Reknit`);
         this.#dialer.keep(session);
-        this.#established = {
-          session,
-          bootId,
-          receipts: 0,
-          sendsReceipts: frame.sendsReceipts,
-          frameSequence: 0,
-          unconfirmedSince: undefined,
-        };
+        this.#established = { session, bootId, receipts: 0, frameSequence: 0, unconfirmedSince: undefined };
         this.#lastRefusal = '';
         this.#handlers.onOpen();
         return;
@@ -260,7 +253,7 @@ export class OutgoingLink {
     const replace = (): void => {
       if (!this.#dialer.dialling) return;
       this.#endEstablished();
-      greeting.session.send([encodeHandshake({ kind: 'proof', proof })]);
+      greeting.session.send([encodeHandshake({ kind: 'proof', proof, level: this.#directory.level })]);
     };
     if (this.#established === undefined) replace();
     else greeting.headStart = this.#runtime.clock.after(HEAD_START, replace);

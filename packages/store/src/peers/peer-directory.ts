@@ -2,7 +2,9 @@
 import type { ClusterSecret } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import type { ClusterId } from '../cluster/identity.js';
+import { levelForPeers } from '../cluster/level.js';
 import type { Membership, Objection } from '../cluster/membership.js';
+import type { DataDirectory } from '../storage/data-directory.js';
 import type { Introduction, News, RefusalReason } from './handshake.js';
 
 export interface PeerDirectory {
@@ -11,6 +13,10 @@ export interface PeerDirectory {
   readonly incarnation: string;
   readonly bootId: string;
   readonly secret: ClusterSecret;
+  /** The level that this member speaks. */
+  readonly level: number;
+  /** Returns the level that a peer must speak. */
+  levelForPeers(): number;
   /** Tells whether the node is or was a member. Its session is judged once it has proved its identity. */
   knows(node: NodeId): boolean;
   /** Returns undefined if this incarnation may act as that member. */
@@ -21,10 +27,12 @@ export interface PeerDirectory {
 
 export const peerDirectoryOf = (
   membership: Membership,
-  own: Pick<PeerDirectory, 'self' | 'incarnation' | 'bootId' | 'secret'>,
+  directory: Pick<DataDirectory, 'configuration'>,
+  own: Pick<PeerDirectory, 'self' | 'incarnation' | 'bootId' | 'secret' | 'level'>,
 ): PeerDirectory => ({
   ...own,
   clusterId: membership.cluster.id,
+  levelForPeers: () => levelForPeers(directory.configuration, own.level),
   knows: (node) => node !== own.self && membership.knows(node),
   objection: (from, theirs) => membership.objection(from, theirs),
   news: () => membership.news,

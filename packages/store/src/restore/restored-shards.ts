@@ -5,7 +5,6 @@ import { EMPTY_BYTES } from '@reknit/base';
 import type { SnapshotContent } from '@reknit/etcd-snapshot';
 import { placeEvenly } from '@reknit/hashring';
 import { type LoadOutcome, loadKeySpace } from '@reknit/mvcc';
-import { speaks } from '../cluster/level.js';
 import type { Configuration } from '../configuration/record.js';
 import type { MemberOptions } from '../options.js';
 import { type ReportOf, ringOf, withPlacements } from '../shards/placement.js';
@@ -56,9 +55,11 @@ export const awaitsRestoredTable = ({ restored }: RestoredDirectory, now: Config
  */
 export function restoredTable(directory: RestoredDirectory, now: Configuration, reportOf: ReportOf): ShardTable | undefined {
   const { restored, genesis } = directory;
-  if (!awaitsRestoredTable(directory, now) || !speaks(now, 'keyspaces')) return undefined;
+  if (!awaitsRestoredTable(directory, now)) return undefined;
   const all = restored?.keyspaces ?? [];
   const members = now.members.filter(({ id, role }) => role === 'voter' && genesis?.voters[id] !== undefined).map(({ id }) => id);
+  // A founder's first pulse names its failure domain.
+  if (members.some((member) => reportOf(member) === undefined)) return undefined;
   const table = withPlacements(EMPTY_TABLE, members, reportOf);
   const keyspaces = all.map(({ name, shards: count, replicas, hash }, at): KeyspaceRecord => {
     const id = idAfter(all.slice(0, at));

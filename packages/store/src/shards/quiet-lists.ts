@@ -33,13 +33,11 @@ const NO_BYTES = new Uint8Array(0);
 
 export class QuietLists {
   readonly #links: Pick<PeerLinks, 'writer' | 'isUp'>;
-  readonly #level: () => number;
   readonly #heard = new Map<NodeId, HeardList>();
   readonly #own = new Map<NodeId, Uint8Array>();
 
-  constructor(links: Pick<PeerLinks, 'writer' | 'isUp'>, level: () => number) {
+  constructor(links: Pick<PeerLinks, 'writer' | 'isUp'>) {
     this.#links = links;
-    this.#level = level;
   }
 
   /** Replaces this member's lists. A peer whose list has become empty is told so once. */
@@ -62,7 +60,7 @@ export class QuietLists {
       if (bytes.length === 0) this.#own.delete(peer);
       const writer = this.#links.isUp(peer) ? this.#links.writer(peer) : undefined;
       if (writer === undefined) continue;
-      const lengthAt = beginPart(writer, PartKind.quiet, this.#level);
+      const lengthAt = beginPart(writer, PartKind.quiet);
       writer.raw(bytes);
       endPart(writer, lengthAt);
     }

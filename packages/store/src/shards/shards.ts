@@ -2,7 +2,6 @@
 // rebalances while it leads `_system`. In a cluster that has never had a keyspace it does nothing.
 import type { Millis } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
-import { levelOf } from '../cluster/level.js';
 import type { Membership } from '../cluster/membership.js';
 import type { Reconfiguration } from '../configuration/reconfiguration.js';
 import type { Configuration } from '../configuration/record.js';
@@ -94,7 +93,6 @@ export class Shards implements MonitoredGroup {
       electionTimeout: shared.options.electionTimeout,
       schedule: host.groups.shards,
       links,
-      level: () => levelOf(shared.directory.configuration),
       ownTime: shared.ownTime,
       scheduleTurn: host.scheduleTurn,
     });

@@ -5,7 +5,7 @@
 //  2. It wakes when a partner's list changes in that, or has not come for half an election time-out.
 //  3. Any input wakes it first (`ShardSchedule.wake`). Its timers are then set as if the last lists had been heartbeats.
 //  4. Once a second it does its upkeep, and wakes if it has work, or if a lease may run out before the next time.
-import { type ByteReader, type Millis, speaks } from '@reknit/base';
+import type { ByteReader, Millis } from '@reknit/base';
 import { type NodeId, nextBeat } from '@reknit/consensus';
 import type { Group } from '../group/group.js';
 import type { PeerLinks } from '../peers/peer-links.js';
@@ -24,8 +24,6 @@ export interface ShardSleepHost {
   readonly electionTimeout: Millis;
   readonly schedule: ShardSchedule;
   readonly links: Pick<PeerLinks, 'writer' | 'isUp'>;
-  /** Returns the cluster's level. */
-  level(): number;
   ownTime(): Millis;
   scheduleTurn(): void;
 }
@@ -41,7 +39,7 @@ export class ShardSleep {
 
   constructor(host: ShardSleepHost) {
     this.#host = host;
-    this.#lists = new QuietLists(host.links, host.level);
+    this.#lists = new QuietLists(host.links);
   }
 
   /** Call this in each tick of the member, before the shards are ticked. */
@@ -49,9 +47,8 @@ export class ShardSleep {
     this.#host.schedule.advance(own);
     if (now >= this.#upkeepAt) this.#upkeep(now);
     if (own < this.#reviewAt) return;
-    const { electionTimeout, schedule, level } = this.#host;
+    const { electionTimeout, schedule } = this.#host;
     this.#reviewAt = nextBeat(own, electionTimeout / LISTS_PER_TIMEOUT);
-    if (!speaks(level(), 'sleeping-shards')) return;
     this.#lists.expire(own - LIST_LASTS_TIMEOUTS * electionTimeout, (peer) => this.#wakeUnlisted(peer, undefined));
     for (const group of schedule.awake) this.#review(group, own);
     if (this.#changed) this.#lists.set(this.#quiet.values());

@@ -1,9 +1,8 @@
 // Pure functions that compute the next shard table for an operator's request, or refuse it with the cause and the cure.
-import { FEATURES, unreachable } from '@reknit/base';
+import { unreachable } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, Status } from '@reknit/grpc';
 import { HashRingError, placeEvenly, SHARD_HASH_VERSION } from '@reknit/hashring';
-import { levelOf, speaks } from '../cluster/level.js';
 import type { Configuration } from '../configuration/record.js';
 import { KEYSPACES } from '../options.js';
 import { countDomains, type ReportOf, ringOf, wantedRepairs, withPlacements } from './placement.js';
@@ -95,8 +94,6 @@ export function changeTable(now: Configuration, request: string, change: TableCh
 }
 
 function changed(now: Configuration, table: ShardTable, change: TableChange, view: MembersView): ShardTable | Failure {
-  const tooLow = levelFailure(now, change);
-  if (tooLow !== undefined) return tooLow;
   switch (change.kind) {
     case 'create':
       return (change.replaces === undefined ? create : replace)(now, withReported(now, table, view), change, view);
@@ -143,10 +140,9 @@ function create(now: Configuration, table: ShardTable, change: Create, view: Mem
   const names = Array.from({ length: change.shards }, (_, index) => `${name}/${index}`);
   const placed = place(table, members, names, replicas);
   if ('code' in placed) return placed;
-  const mayJump = speaks(now, 'shard-recovery');
-  const formerNames = mayJump ? formerNamesOf(table) : undefined;
+  const formerNames = formerNamesOf(table);
   const isFirst = !filling && issued?.highest === 0 && formerNames?.includes(name) === false;
-  const revision = mayJump && issued !== undefined && !isFirst ? nextRevision(table, issued) : undefined;
+  const revision = issued !== undefined && !isFirst ? nextRevision(table, issued) : undefined;
   const start = filling ? { opensAt: revision } : { firstRevision: revision };
   const id = table.nextId;
   const shards = placed.map((holders, index) => ({ ...newShard(id + 1 + index, now.protocol, holders), ...start }));
@@ -366,16 +362,6 @@ export const isLost = (shard: ShardRecord, reaches: Reaches): boolean =>
 export const hasMajority = (replicas: readonly ReplicaRecord[], reaches: Reaches): boolean =>
   replicas.filter(({ member, damaged }) => damaged !== true && reaches(member)).length > replicas.length / 2;
 
-/** An unsafe recovery gives up all other members, and with them the majority of every shard. Only a later level can go on from that. */
-export function whyNoUnsafeRecovery(configuration: Configuration | undefined): string | undefined {
-  const { keyspaces } = tableOf(configuration);
-  if (keyspaces.length === 0 || speaks(configuration, 'shard-recovery')) return undefined;
-  return `an unsafe recovery does not cover sharded keyspaces below cluster level ${FEATURES['shard-recovery']}, and would lose ${listOf(keyspaces)}`;
-}
-
-export const UNSAFE_RECOVERY_CURE: string =
-  'bring back a majority of the members, or make a new cluster from the backup with  reknit restore -f FILE';
-
 export const listOf = (keyspaces: readonly Pick<KeyspaceRecord, 'name'>[]): string =>
   keyspaces.map(({ name }) => name).join(', ');
 
@@ -391,19 +377,5 @@ const stillDeleting = (name: string, holders: string): Failure => ({
   code: Status.failedPrecondition,
   message: `reknit: the deleted keyspace ${name} may still be open on ${holders}; start or remove those members, or choose another name`,
 });
-
-function levelFailure(now: Configuration, change: TableChange): Failure | undefined {
-  if (change.kind === 'recover' || (change.kind === 'create' && change.filling === true))
-    return speaks(now, 'shard-recovery')
-      ? undefined
-      : levelTooLow(now, 'recovered and restored shards', FEATURES['shard-recovery']);
-  const needsTable = change.kind === 'create' || change.kind === 'drain';
-  return needsTable && !speaks(now, 'keyspaces') ? levelTooLow(now, 'keyspaces', FEATURES.keyspaces) : undefined;
-}
-
-const levelTooLow = (now: Configuration, what: string, level: number): Failure =>
-  precondition(
-    `${what} need cluster level ${level}, and this cluster uses ${levelOf(now)}; run this version on every member and agent, then  reknit upgrade finish`,
-  );
 
 export const precondition = (text: string): Failure => ({ code: Status.failedPrecondition, message: `reknit: ${text}` });

@@ -11,7 +11,6 @@ import type { KeySpace } from '@reknit/mvcc';
 import type { Runtime } from '@reknit/runtime';
 import type { GroupId, Wal, WalGroupLog } from '@reknit/wal';
 import { deriveCluster, findSelf } from '../cluster/identity.js';
-import { speaks } from '../cluster/level.js';
 import { Membership } from '../cluster/membership.js';
 import { epochAtStart } from '../configuration/epoch-at-start.js';
 import { type EpochRecord, groupRecordOf, writeGroupRecord } from '../configuration/group-record.js';
@@ -131,8 +130,7 @@ function newConfiguration(
   const alone = members.map((each) => ({ ...each, role: 'voter' as const }));
   const { branch, jumpTo = 0 } = directory.genesis!;
   const survival = { self: alone[0]!.id, wal, branch, issued: { highest: jumpTo, wall: runtime.clock.wall() } };
-  const table =
-    latest.shards !== undefined && speaks(latest, 'shard-recovery') ? { shards: tableOfSurvivor(latest.shards, survival) } : {};
+  const table = latest.shards && { shards: tableOfSurvivor(latest.shards, survival) };
   return { ...rest, ...table, version: latest.version + 1, epoch, members: alone, removed: [...removed] };
 }
 

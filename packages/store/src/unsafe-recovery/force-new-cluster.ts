@@ -5,8 +5,6 @@ import type { Runtime } from '@reknit/runtime';
 import { type Cluster, type ClusterMember, deriveCluster, findSelf } from '../cluster/identity.js';
 import { Membership } from '../cluster/membership.js';
 import type { MemberOptions } from '../options.js';
-import { UNSAFE_RECOVERY_CURE, whyNoUnsafeRecovery } from '../shards/table-changes.js';
-import { StartError } from '../start-error.js';
 import { DataDirectory, hasBeenUsed } from '../storage/data-directory.js';
 
 /**
@@ -32,9 +30,6 @@ export function orderForcedRecovery(
 ): void {
   const abandoned = cluster.members.map((member) => member.nodeId).filter((id) => id !== nodeId);
   if (abandoned.length === 0) return;
-  const uncovered = whyNoUnsafeRecovery(directory.configuration);
-  if (uncovered !== undefined)
-    throw new StartError('data-directory-unusable', uncovered, `start without --force-new-cluster; ${UNSAFE_RECOVERY_CURE}`);
   const branch = toHex(runtime.random.bytes(8));
   directory.orderUnsafeRecovery({ branch, abandoned, fingerprint: `forced-${branch}` });
   runtime.log.log('warn', 'forcing a new cluster: all other members are given up; remove --force-new-cluster afterwards', {

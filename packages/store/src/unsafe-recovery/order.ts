@@ -13,7 +13,6 @@ import {
   utf8Decode,
   utf8Encode,
 } from '@reknit/base';
-import { UNSAFE_RECOVERY_CURE, whyNoUnsafeRecovery } from '../shards/table-changes.js';
 import { StartError } from '../start-error.js';
 import type { RecoveryMember } from './report.js';
 import { type Choice, chooseSurvivor, type HoldingsReport, holdingsOf } from './report.js';
@@ -59,8 +58,6 @@ export function takeRecoveryOrder(member: RecoveryMember, order: RecoveryOrder):
   const report = holdingsOf(member);
   if (report === undefined) return refuse(409, 'the cluster has not begun: there is nothing to recover');
   if (report.hasQuorum) return refuse(409, 'there is a leader: a cluster that has its quorum is changed by  reknit member');
-  const uncovered = whyNoUnsafeRecovery(member.directory.configuration);
-  if (uncovered !== undefined) return refuse(409, `${uncovered}; ${UNSAFE_RECOVERY_CURE}`);
   if (report.fingerprint !== order.fingerprint)
     return refuse(409, 'the data of this member have changed since the report: request a new report');
   const others = report.members.filter(({ id }) => id !== report.id);

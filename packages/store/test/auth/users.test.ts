@@ -1,5 +1,4 @@
 // The calls of the Auth service, tokens, and the queue of log-ins.
-import { newestLevel } from '@reknit/base';
 import { expect, it } from 'vitest';
 import type { JwtSigner } from '../../src/index.js';
 import { AuthClient, clusterWithUsers, keys, outcomeOf } from '../support/auth-calls.js';
@@ -124,13 +123,4 @@ it('lets others log in during ten thousand failed log-ins, and logs neither pass
   expect(nobody.member.lines.filter(({ message }) => message.startsWith('a log-in failed'))).toHaveLength(1);
   const logged = JSON.stringify(nobody.member.lines);
   for (const secret of ['a guess', "'s password", alice.metadata.token!]) expect(logged).not.toContain(secret);
-});
-
-it('refuses users while a member runs a version without them', () => {
-  const cluster = new TestCluster(3);
-  for (const member of cluster.members) member.start({ level: member.name === 'n3' ? 3 : newestLevel() });
-  cluster.until(() => cluster.members.every(({ ready }) => ready), 'all members are ready');
-  const client = new AuthClient(cluster, cluster.members[0]);
-  expect(client.try('Auth/RoleAdd', { name: 'app' })).toMatch(/need level 4.*reknit upgrade finish/);
-  expect(client.must('Auth/AuthStatus')).toMatchObject({ enabled: false, authRevision: 1 });
 });

@@ -1,4 +1,3 @@
-import { newestLevel } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -104,12 +103,11 @@ describe('a change of the configuration', () => {
       expect(text(ask(busy, change))).toMatch(/under way: switching to paxos \(catching up\); .*reknit member cancel/);
   });
 
-  it('is refused during an addition once the new voter has joined, or while an older version may lead', () => {
-    const announced = taken(ask({ ...THREE, level: newestLevel() }, addition(4)));
+  it('is refused during an addition once the new voter has joined', () => {
+    const announced = taken(ask(THREE, addition(4)));
     const deferred = taken(ask(announced, addition(5)));
     expect(deferred).toMatchObject({ version: announced.version + 1, plan: { change: { member: id(5) } } });
     expect(text(ask(pinned(announced, id(4), 'n4', 'disk 4')!, addition(5)))).toMatch(/under way: adding member n4/);
-    expect(text(ask({ ...announced, level: 3 }, addition(5)))).toMatch(/under way: adding member/);
   });
 
   it('asked twice under one id is one change, before and after it is done (stop-signs, rule 12)', () => {
@@ -120,18 +118,16 @@ describe('a change of the configuration', () => {
     expect(text(decide(carriedOut(planned), { ...request, id: 'later' }, ALL_UP))).toMatch(/configuration is 2, not 1/);
   });
 
-  it('is cancelled until its stop-signs may be appended, and not after (stop-signs, rule 7)', () => {
+  it('is cancelled until its stop-signs may be appended (stop-signs, rule 7)', () => {
     const planned = taken(ask(THREE, addition(4)));
     const cancelled = taken(ask(planned, { kind: 'cancel', plan: planned.plan?.id }));
     expect(cancelled).toMatchObject({ members: THREE.members, removed: [id(4)] });
     expect(cancelled.plan).toBeUndefined();
-    const stopped = stopping(planned, planned.plan!);
-    expect(text(ask(stopped, { kind: 'cancel', plan: undefined }))).toMatch(/too late to cancel adding member/);
     expect(text(ask(THREE, { kind: 'cancel', plan: undefined }))).toMatch(/no reconfiguration is under way/);
   });
 
-  it('may be taken back later, too, where all members know how: that is settled by the first stop-sign, and is one request', () => {
-    const planned = taken(ask({ ...THREE, level: newestLevel() }, addition(4)));
+  it('may be taken back later, too: that is settled by the first stop-sign, and is one request', () => {
+    const planned = taken(ask(THREE, addition(4)));
     const stopped = stopping(planned, planned.plan!);
     const request = { id: 'back', epoch: undefined, change: { kind: 'cancel', plan: undefined } } as const;
     const wanted = taken(decide(stopped, request, ALL_UP));

@@ -1,9 +1,10 @@
 // Scenarios for the earliest and the latest end of a lease, each in `default` and in a shard. Each throws if its bound is broken. The
 // mutation tests run them too, so they do not use vitest.
 import { deepEqual, equal, ok } from 'node:assert/strict';
+import { Witnesses } from '../../src/group/leases/witnesses.js';
+import { PeerMonitor } from '../../src/health/peer-monitor.js';
 import type { Group, MemberOptions } from '../../src/index.js';
 import { PartKind } from '../../src/peers/frames.js';
-import { change } from '../support/changes.js';
 import { KeepAliveClient } from '../support/keep-alive-client.js';
 import type { TestMember } from '../support/test-cluster.js';
 import { ShardedCluster } from './sharded-cluster.js';
@@ -138,27 +139,26 @@ function keepsMissedRenewal(scene: Scene, witness: 'stays' | 'restarts' | 'is no
   scene.expectHeldUntil(heldUntil);
 }
 
-/** The level rises just after a renewal of which nobody was told. */
+/** The leader behaves like one of 0.7.0 that has yet to store its cluster's level: it says so, and tells nobody of a renewal. */
 function keepsRenewalOfOlderLevel(seed: number, keyspace: string): void {
-  const scene = new Scene(seed, keyspace, { level: 6 });
+  const scene = new Scene(seed, keyspace);
   const { cluster } = scene;
   const old = scene.leader();
-  for (const each of cluster.others(old)) {
-    each.restart({ level: 7 });
-    cluster.until(() => each.ready, 'the upgraded member is ready');
-  }
   scene.renew();
-  cluster.run(TTL - 3000);
-  equal(scene.leader(), old);
-  const heldUntil = scene.renew();
+  const [{ usesFloor }, { announce }] = [PeerMonitor.prototype, Witnesses.prototype];
+  let heldUntil: number;
+  try {
+    PeerMonitor.prototype.usesFloor = (peer) => peer !== old.member.self.nodeId;
+    Witnesses.prototype.announce = () => () => true;
+    cluster.run(TTL - 3000);
+    equal(scene.leader(), old);
+    heldUntil = scene.renew();
+  } finally {
+    PeerMonitor.prototype.usesFloor = usesFloor;
+    Witnesses.prototype.announce = announce;
+  }
   ok(heldUntil > 0, 'a mixed cluster renews');
-  old.restart({ level: 7 });
-  cluster.until(() => old.ready, 'the last member is ready');
-  cluster.run(200);
-  change(cluster, old, { kind: 'finish-upgrade' });
-  cluster.until(() => cluster.members.every(({ member }) => member.reconfiguration.applied?.level === 7), 'the level rises');
-  cluster.run(200);
-  scene.handOverTo(cluster.others(scene.leader())[0]!);
+  old.machine.kill();
   scene.expectHeldUntil(heldUntil);
 }
 

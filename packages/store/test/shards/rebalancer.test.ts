@@ -31,7 +31,7 @@ function changed(now: Configuration, change: TableChange, reportOf: ReportOf): C
 }
 
 function created(members: number, shards: number, reportOf: ReportOf = reports()): Configuration {
-  const empty: Configuration = { version: 1, epoch: 1, protocol: 'raft', members: [], removed: [], requests: [], level: 5 };
+  const empty: Configuration = { version: 1, epoch: 1, protocol: 'raft', members: [], removed: [], requests: [] };
   return changed(withMembers(empty, members), { kind: 'create', name: 'a', shards, replicas: 3 }, reportOf);
 }
 

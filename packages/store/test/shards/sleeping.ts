@@ -166,20 +166,6 @@ function handsOver(seed: number): void {
   cluster.until(() => leads(leader), 'the leadership returns as soon as without sleep', returnsBy - cluster.world.now);
 }
 
-function staysAwakeBelowLevel(seed: number): void {
-  const cluster = new ShardedCluster(3, { level: 5 }, seed).create(1);
-  for (const each of cluster.holders().slice(0, 2)) {
-    each.restart({ level: 6 });
-    cluster.until(() => each.ready, 'the upgraded member is ready');
-  }
-  cluster.fill(1);
-  cluster.run(3 * ELECTION_TIMEOUT);
-  deepEqual(
-    cluster.members.map((each) => [isAsleep(cluster, each), each.failures]),
-    cluster.members.map(() => [false, []]),
-  );
-}
-
 export const SLEEP_SCENARIOS = {
   'a shard that wakes keeps its leader': keepsLeader,
   'followers wake when their leader is no longer listed': (seed: number) => losesLeadingReplica(seed, 'arrives'),
@@ -191,5 +177,4 @@ export const SLEEP_SCENARIOS = {
   'a write that is lost on its way to a sleeping leader times out': timesOutLostWrite,
   'a sleeping shard flushes its state': flushesAsleep,
   'a sleeping leader hands over, and gets its leadership back': handsOver,
-  'no shard sleeps beside an older member': staysAwakeBelowLevel,
 } as const;

@@ -43,8 +43,7 @@ it.each(['raft', 'paxos', 'zab'] as const)(
 );
 
 it('each piece of a snapshot leaves before the next is read, so that both members work at the same time', () => {
-  // At this level no session has to be dialled first.
-  const cluster = new TestCluster(3, { snapshotCount: 20, catchupEntries: 5, level: 5 }).started();
+  const cluster = new TestCluster(3, { snapshotCount: 20, catchupEntries: 5 }).started();
   const [leader, absent] = [cluster.leader(), cluster.follower()];
   absent.machine.kill();
   const calls = callsOf(cluster, leader);
@@ -63,6 +62,8 @@ it('each piece of a snapshot leaves before the next is read, so that both member
     return source;
   };
   absent.start();
-  cluster.until(() => sentBeforeReads.length >= 6, 'six pieces are read');
-  for (let at = 1; at < 6; at++) expect(sentBeforeReads[at] - sentBeforeReads[at - 1]).toBeGreaterThan(250_000);
+  cluster.until(() => sentBeforeReads.at(-1) > sentBeforeReads[0] + 250_000, 'the session for the pieces is open');
+  sentBeforeReads.length = 0;
+  cluster.until(() => sentBeforeReads.length >= 3, 'three more pieces are read');
+  for (let at = 1; at < 3; at++) expect(sentBeforeReads[at] - sentBeforeReads[at - 1]).toBeGreaterThan(250_000);
 });

@@ -104,13 +104,6 @@ describe('the session of a snapshot', () => {
     copy.cluster.until(() => copy.sessions.size === 0, 'the session is closed', 100);
   });
 
-  it('is not dialled in a cluster of a released level, where the pieces take the main link', () => {
-    const copy = new Copy({ level: 5 });
-    expect(slowestWrite(copy)).toBeGreaterThan(100);
-    expect(copy.sessions.size).toBe(0);
-    copy.expectEnd();
-  });
-
   it('may break again and again: the copy goes on where it was, and the main link stays up', () => {
     const copy = new Copy().begin(0.1);
     const { cluster, sessions, sender, receiver } = copy;

@@ -1,7 +1,6 @@
 // The corruption checks find a member whose data has diverged, and accuse nobody without a majority.
 import { AlarmType, createPutRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
-import { levelOf } from '../../src/cluster/level.js';
 import type { MemberOptions } from '../../src/index.js';
 import { bytes, callsOf } from '../support/etcd-calls.js';
 import { requestOf } from '../support/messages.js';
@@ -13,8 +12,6 @@ const AT_START = { corruptionChecks: { atStart: true } };
 
 function clusterWithData(options: Partial<MemberOptions>): TestCluster {
   const cluster = new TestCluster(3, options).started();
-  const level = options.level ?? 4;
-  cluster.until(() => cluster.members.every(({ member }) => levelOf(member.reconfiguration.applied) >= level), 'the level rises');
   put(cluster);
   cluster.run(200);
   return cluster;
@@ -74,14 +71,6 @@ describe('the periodic check', () => {
     absent.start();
     cluster.run(5000);
     expect(alarmsOf(cluster)).toEqual(corrupt(wrong));
-  });
-
-  it('sends nothing before the cluster has level 4', () => {
-    const cluster = clusterWithData({ ...PERIODIC, level: 3 });
-    diverge(cluster.follower());
-    put(cluster);
-    cluster.run(3000);
-    expect(alarmsOf(cluster)).toEqual([]);
   });
 });
 

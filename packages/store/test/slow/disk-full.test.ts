@@ -203,7 +203,6 @@ describeOverKeyspaces((keyspace) => {
   it('Alarms are raised and listed by hand, too; CORRUPT refuses writes', () => {
     const cluster = start(1);
     const calls = callsOf(cluster, keyspace.leader(cluster));
-    cluster.until(() => levelOf(keyspace.leader(cluster).member.reconfiguration.applied) > 1, 'all members know alarms');
     const alarm = { memberID: keyspace.isShard ? cluster.leader().member.self.id : 7n, alarm: AlarmType.CORRUPT };
     expect(calls.alarm({ action: AlarmAction.ACTIVATE, ...alarm }).value!.alarms).toEqual([alarm]);
     expect(calls.alarm({ alarm: AlarmType.NOSPACE }).value!.alarms).toEqual([]);

@@ -49,5 +49,4 @@ export const REFUSALS = {
   'command.unknown-operation':
     'the outcome of operation {id} is not known, because an agent keeps only the last {count}; see  reknit status',
   'command.unreachable': '{reason}',
-  'command.upgrade-unfinished': 'this needs the present version on every host; upgrade them, and run  reknit upgrade finish',
 } as const;

@@ -47,5 +47,4 @@ export const REFUSALS = {
   'command.unknown-incident': '{reason}',
   'command.unknown-operation': '操作 {id} 的结果未知，因为 Agent 只保留最近 {count} 项；请查看  reknit status',
   'command.unreachable': '{reason}',
-  'command.upgrade-unfinished': '这需要所有主机都是当前版本；请升级它们并运行  reknit upgrade finish',
 } as const;

@@ -162,7 +162,7 @@ function markJobs({ layout }: Site, data: string, { dataset, jobs }: Staging): v
 }
 
 async function stage(job: PlaceJob, source: Source, staging: Staging, check: Check): Promise<Restored> {
-  const { site, call } = job;
+  const { site } = job;
   const { layout } = site;
   const { dataset } = staging;
   refuseMountPoint(layout);
@@ -178,7 +178,7 @@ async function stage(job: PlaceJob, source: Source, staging: Staging, check: Che
       subscriptions = await runScript(scratch, ENABLED_SUBSCRIPTIONS);
       origins = await countOrigins(scratch);
       // The replicas log in with the password of today.
-      await runScript(scratch, (await roleStatements(site, data, call)).join(';\n'));
+      await runScript(scratch, (await roleStatements(site, data)).join(';\n'));
     });
     await keepConfiguration(site, data);
     requireOriginLimit(site, data, origins);

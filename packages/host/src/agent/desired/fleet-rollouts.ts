@@ -2,7 +2,7 @@
 // to the other hosts.
 
 import { createHmac } from 'node:crypto';
-import { acceptedSecrets, deferred, type Millis, speaks } from '@reknit/base';
+import { acceptedSecrets, deferred, type Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { type ProcessDriver, withReleases } from '@reknit/drivers';
 import { type DeclarationReport, isReporting, markOf, type StoreClient } from '@reknit/recovery';
@@ -38,7 +38,6 @@ const CONTROLLER_WITHIN_MS: Millis = 20_000;
 const ASK_AGAIN_MS: Millis = 250;
 /** A call to a host that gossip does not hear is given up at the next of these checks. */
 const CHECK_CALL_EVERY_MS: Millis = 2000;
-const STORE_CALL = { timeoutMs: 3000 };
 
 export class FleetRollouts {
   readonly #platform: AgentPlatform;
@@ -115,15 +114,7 @@ export class FleetRollouts {
 
   /** Returns undefined unless this agent is the controller. */
   async lead(request: FleetRequest): Promise<FleetReply | undefined> {
-    const { store, specification } = this.#parts;
     if (this.#ownEpoch() === undefined) return undefined;
-    // The level only rises, even if an emptied store has forgotten that.
-    if (specification.record.fleet === undefined) {
-      const level = await store.level?.(STORE_CALL).catch(() => undefined);
-      if (level === undefined) return undefined;
-      if (!speaks(level, 'fleet-rollouts'))
-        return { loop: 'the upgrade is not finished; once all hosts are upgraded, run  reknit upgrade finish' };
-    }
     return await this.#controller.request(request);
   }
 

@@ -3,7 +3,7 @@
 // without its component: the data directory that is named after the instance is still there.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt, readJson, speaks } from '@reknit/base';
+import { attempt, readJson } from '@reknit/base';
 import { type Component, numberOf, type RolloutRecord } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
@@ -11,13 +11,11 @@ import { agentDirectory } from '../agent-files.js';
 
 const whole = v.pipe(v.number(), v.integer(), v.minValue(1));
 const NAME = v.object({ component: v.string(), host: v.string(), number: whole, port: v.optional(whole) });
-const FILE = v.object({ format: v.literal(1), isUpgraded: v.boolean(), names: v.array(NAME) });
+const FILE = v.object({ format: v.literal(1), names: v.array(NAME) });
 
 export type InstanceName = Readonly<v.InferOutput<typeof NAME>>;
 
 export interface RememberedNames {
-  /** The fleet has reached the level at which no agent names instances by position. */
-  readonly isUpgraded: boolean;
   /** The newest comes first. */
   readonly names: readonly InstanceName[];
 }
@@ -29,12 +27,15 @@ export interface KnownNames extends RememberedNames {
   readonly declared: readonly InstanceName[];
 }
 
+/** Version 0.7.0 names instances by the positions of their hosts, unless a file or an answer has this. */
+const KEEPS_NAMES = { isUpgraded: true };
+
 export const instanceNamesPath = (dataDir: string): string => join(agentDirectory(dataDir), 'instance-names.json');
 
 /** A missing or damaged file knows nothing. The declaration and the other hosts make up for it. */
 function readNames(dataDir: string): RememberedNames {
-  const { isUpgraded = false, names = [] } = readJson(FILE, () => readFileSync(instanceNamesPath(dataDir), 'utf8')) ?? {};
-  return { isUpgraded, names };
+  const { names = [] } = readJson(FILE, () => readFileSync(instanceNamesPath(dataDir), 'utf8')) ?? {};
+  return { names };
 }
 
 function namesIn(components: readonly Component[]): readonly InstanceName[] {
@@ -46,26 +47,23 @@ function namesIn(components: readonly Component[]): readonly InstanceName[] {
 }
 
 export const knownNames = (dataDir: string, host: string, components: readonly Component[]): KnownNames => ({
+  ...KEEPS_NAMES,
   ...readNames(dataDir),
   host,
   declared: namesIn(components),
 });
 
 /** Adds to what is remembered. A full disk must stop neither an agent nor a start, and the next call tries again. */
-export function rememberNames(dataDir: string, { isUpgraded = false, names = [] }: Partial<RememberedNames>): void {
+export function rememberNames(dataDir: string, { names }: RememberedNames): void {
   const known = readNames(dataDir);
   const newest = new Map<string, InstanceName>();
   for (const name of [...names, ...known.names]) {
     const key = `${name.component} ${name.host}`;
     if (!newest.has(key)) newest.set(key, name);
   }
-  const next: RememberedNames = { isUpgraded: isUpgraded || known.isUpgraded, names: [...newest.values()] };
+  const next: RememberedNames = { names: [...newest.values()] };
   if (JSON.stringify(next) !== JSON.stringify(known))
-    attempt(() => replaceNodeFile(instanceNamesPath(dataDir), `${JSON.stringify({ format: 1, ...next })}\n`));
-}
-
-export function rememberLevel(dataDir: string, level: number | undefined): void {
-  if (level !== undefined && speaks(level, 'instance-names')) rememberNames(dataDir, { isUpgraded: true });
+    attempt(() => replaceNodeFile(instanceNamesPath(dataDir), `${JSON.stringify({ format: 1, ...KEEPS_NAMES, ...next })}\n`));
 }
 
 /** The fleet's record counts only while it is in force here, because hosts may also be changed one by one. */

@@ -1,7 +1,7 @@
 // Checks a declaration against this machine, before any host stops an instance for it.
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { newestLevel, speaks } from '@reknit/base';
+import { FLOOR_LEVEL } from '@reknit/base';
 import {
   ADDRESS_VARIABLE,
   backupObstacle,
@@ -17,7 +17,7 @@ import {
   type ProcessPlatform,
   subjectsOf,
 } from '@reknit/drivers';
-import { isShortLease, type SubjectStatus } from '@reknit/recovery';
+import type { SubjectStatus } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
 import type { OlderCommand } from '../succession.js';
 import { whyPartedFromData } from './database-places.js';
@@ -29,8 +29,6 @@ interface Machine {
   readonly processes: ProcessPlatform | undefined;
   readonly present: Declaration;
   readonly subjects: readonly SubjectStatus[];
-  /** Resolves with undefined if the store does not answer. */
-  readonly level: () => Promise<number | undefined>;
   readonly olderCommand?: () => OlderCommand | undefined;
 }
 
@@ -38,7 +36,7 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
   const { driver, present, subjects } = machine;
   const ofData = whyPartedFromData({ present, next }, subjects);
   if (ofData !== undefined) return ofData;
-  const ofOwner = await whyNotWatched(next, machine);
+  const ofOwner = whyNotWatched(next, machine);
   if (ofOwner !== undefined) return ofOwner;
   const starts = preview.changes.filter(({ kind, instances }) =>
     instances === undefined ? kind === 'added' || kind === 'restarted' : instances.to > instances.from,
@@ -58,16 +56,6 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
       (await whyNotListening(component, machine));
     if (obstacle !== undefined) return `cannot run ${component.name}: ${obstacle}`;
   }
-  const [shortened] = withShortLease(next).filter((name) => !withShortLease(present).includes(name));
-  // Without the store the change is taken, and the lease stays long until the level is known.
-  if (shortened !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'short-leases'))
-    return `the lease of ${shortened} is below 10s, which an older agent cannot fence; upgrade every host, and run  reknit upgrade finish`;
-  const [declaring] = withDatabases(next).filter((name) => !withDatabases(present).includes(name));
-  if (declaring !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'declared-databases'))
-    return `${declaring} declares databases, which an older agent would not create; upgrade every host, and run  reknit upgrade finish`;
-  const [proxied] = withProxy(next).filter((name) => !withProxy(present).includes(name));
-  if (proxied !== undefined && !speaks((await machine.level()) ?? newestLevel(), 'program-proxies'))
-    return `${proxied} has a  proxy: , which an older agent cannot run; upgrade every host, and run  reknit upgrade finish`;
   const isNew = (backup: object): boolean => !backupsOf(present).some((old) => isDeepStrictEqual(old, backup));
   const missing = backupsOf(next)
     .filter(isNew)
@@ -84,34 +72,17 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
 }
 
 /** A deploy neither stops nor starts what an owner runs, so it cannot hand a service over. */
-async function whyNotWatched(
-  { components }: Declaration,
-  { present, level, olderCommand }: Machine,
-): Promise<string | undefined> {
+function whyNotWatched({ components }: Declaration, { present, olderCommand }: Machine): string | undefined {
   const before = ({ name }: ProcessComponent) => present.components.find((each) => each.name === name)?.policy;
   const moved = components.find((each) => before(each) !== undefined && before(each)?.isOwned !== each.policy.isOwned);
   if (moved !== undefined)
     return `${moved.name} cannot change between  command:  and an owner in one step; apply the file without it first, or rename it`;
   const owned = components.filter((each) => each.policy.isOwned && before(each) === undefined);
   const older = owned.length === 0 ? undefined : olderCommand?.();
-  if (older !== undefined && !speaks(older.knows, 'owned-services'))
+  if (older !== undefined && older.knows < FLOOR_LEVEL)
     return `${owned[0]!.name} is a unit or a container, and the running  reknit up  would replace a dead agent by an older one, which cannot watch it; end that command with  kill -9 ${older.process.pid} , which leaves the programs running, and start the new  reknit up`;
-  const added = owned.find((each) => each.policy.hosts !== undefined);
-  if (added === undefined || speaks((await level()) ?? newestLevel(), 'owned-services')) return undefined;
-  return `${added.name} is a unit or a container, which an older agent cannot watch; upgrade every host, and run  reknit upgrade finish`;
+  return undefined;
 }
-
-const withShortLease = ({ components }: Declaration): readonly string[] =>
-  components.flatMap(({ name, replication }) => (replication !== undefined && isShortLease(replication.leaseMs) ? name : []));
-
-/** Only in a fleet may the primary have another agent than this one. */
-const withDatabases = ({ components }: Declaration): readonly string[] =>
-  components.flatMap(({ name, driver, kind, policy }) =>
-    driver === 'postgres' && policy.hosts !== undefined && Object(kind?.settings).databases !== undefined ? name : [],
-  );
-
-const withProxy = ({ components }: Declaration): readonly string[] =>
-  components.flatMap(({ name, proxy }) => (proxy === undefined ? [] : name));
 
 const backupsOf = (declaration: Declaration): readonly NonNullable<Declaration['backup']>[] =>
   [declaration, ...declaration.components].flatMap(({ backup }) => backup ?? []);

@@ -2,18 +2,13 @@
 //
 // The number is in the instance's name, and through `${subject}` in its directory. So a host keeps it wherever it stands in the list.
 import type { InstanceName, KnownNames } from '@reknit/host/agent';
-import { invalidError, type OperationError } from '../../common/operation-error.js';
+import { invalidError } from '../../common/operation-error.js';
 
 /** @param listed the names that the positions in the file would give @throws OperationError */
 export function assignNames(listed: readonly InstanceName[], known: readonly KnownNames[]): readonly InstanceName[] {
   // A host knows best what it runs itself, and what runs counts for more than what is remembered.
   const running = known.flatMap(({ host, declared }) => declared.filter((name) => name.host === host));
   const declared = [...running, ...known.flatMap((each) => each.declared)];
-  if (!known.some(({ isUpgraded }) => isUpgraded)) {
-    const shift = findShift(listed, declared);
-    if (shift !== undefined) throw shift;
-    return listed;
-  }
   const claims = [...declared, ...known.flatMap(({ names }) => names)];
   return [...new Set(listed.map(({ component }) => component))].flatMap((component) => {
     const own = listed.filter((name) => name.component === component);
@@ -52,20 +47,6 @@ function complete<Value>(recorded: readonly (Value | undefined)[], positional: r
   const free = positional.filter((value) => !placed.includes(value));
   return placed.map((value) => value ?? free.shift());
 }
-
-/** Returns the error for a file whose positions give an instance another name than it has. */
-export function findShift(listed: readonly InstanceName[], present: readonly InstanceName[]): OperationError | undefined {
-  const shifted = present.find(({ component, host, number }) =>
-    listed.some((each) => each.component === component && each.host === host && each.number !== number),
-  );
-  return shifted && shiftRefusal(shifted);
-}
-
-const shiftRefusal = ({ component, host, number, port }: InstanceName): OperationError =>
-  invalidError(
-    `the file moves host ${host} from position ${number} of ${port === undefined ? 'fleet' : `components.${component}`}.hosts, and an older agent would then rename ${component}-${number}`,
-    'keep every host in its position until all hosts run this version and  reknit upgrade finish  has been run',
-  );
 
 /** This happens if a new host was started while it reached no other. A proxy has no data, so it is simply renamed. */
 function refuseSharedName(running: readonly InstanceName[]): void {

@@ -26,7 +26,7 @@ interface Site {
   readonly asks: 'always' | 'if-unknown' | 'never';
 }
 
-/** Returns the names that the positions give. They are those of a new fleet, and of older versions. */
+/** Returns the names that the positions give. They are those of a new fleet. */
 export function listedNames({ components, fleet }: ReknitFile): readonly InstanceName[] {
   const hosts = Object.keys(fleet?.hosts ?? {});
   return components.flatMap((database) => [
@@ -45,17 +45,16 @@ export async function withRecordedNames(read: ReknitFile, { dataDir, host, asks 
   const own = knownNames(resolve(dataDir), host, config?.components ?? []);
   const isEnough = asks === 'never' || (asks === 'if-unknown' && knowsAll(own, listed));
   const known = [own, ...(isEnough ? [] : await askHosts(read.fleet, read.tls ?? config?.tls))];
-  return named(read, { names: assignNames(listed, known), isUpgraded: known.some(({ isUpgraded }) => isUpgraded) });
+  return named(read, { names: assignNames(listed, known) });
 }
 
-function knowsAll({ host: own, declared, names, isUpgraded }: KnownNames, listed: readonly InstanceName[]): boolean {
-  return listed.every(({ component, host, number, port }) => {
+function knowsAll({ host: own, declared, names }: KnownNames, listed: readonly InstanceName[]): boolean {
+  return listed.every(({ component, host, port }) => {
     const isIt = (name: InstanceName): boolean => name.component === component && name.host === host;
     // The proxies of other hosts are not started here.
     if (host !== own && port === undefined) return true;
     const runsHere = listed.some((name) => name.component === component && name.host === own);
-    const found = (runsHere ? declared : names).find(isIt);
-    return found !== undefined && (isUpgraded || found.number === number);
+    return (runsHere ? declared : names).some(isIt);
   });
 }
 

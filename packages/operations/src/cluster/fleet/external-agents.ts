@@ -11,6 +11,8 @@ export type Upgrade = NonNullable<ClusterConfiguration['upgrade']>;
 
 export interface ExternalAgents {
   readonly level: number;
+  /** The highest level that each running agent knows. */
+  readonly known: readonly number[];
   /** The unfinished upgrade, if there is one. */
   readonly upgrade: Upgrade | undefined;
 }
@@ -26,9 +28,10 @@ export async function readExternalAgents(cluster: FoundCluster): Promise<Externa
   });
   const level = levelIn(stored.kvs[0] && utf8Decode(stored.kvs[0].value));
   const speakers = agents.kvs.map(({ value }) => speakerOf(utf8Decode(value)));
-  const to = Math.max(level, ...speakers.map((speaker) => speaker.level));
+  const known = speakers.map((speaker) => speaker.level);
+  const to = Math.max(level, ...known);
   const waitsFor = speakers.filter((speaker) => speaker.level < to);
-  return { level, upgrade: to === level ? undefined : { to, waitsFor } };
+  return { level, known, upgrade: to === level ? undefined : { to, waitsFor } };
 }
 
 export async function raiseExternalAgents(cluster: FoundCluster, level: number): Promise<void> {

@@ -1,5 +1,5 @@
 // Finds out, before anything is changed, what a restore in place means for each instance.
-import { type Millis, speaks } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import { originOf } from '../replication/generation.js';
 import type { RestoreOutlook, Survey } from './driver.js';
 import type { JobExchange } from './job-exchange.js';
@@ -31,7 +31,6 @@ export async function previewRestore(
 }
 
 export async function requireRoomOnReplicas({ ports, calls, exchange }: Instances, bytes: number): Promise<void> {
-  if (!speaks(await ports.level().catch(() => 0), 'restore-room')) return;
   const ask = ({ name, subject }: Record<'name' | 'subject', string>): Promise<unknown> =>
     calls
       .run(ANSWER_WITHIN_MS, (call) => exchange.ask(name, { kind: 'room', token: `${bytes}` }, call))

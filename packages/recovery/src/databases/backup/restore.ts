@@ -1,10 +1,10 @@
 // Plans a restore, and carries it out: into a side copy, or into staged data that the role machine then installs. The database serves
 // until those are complete, so a failure here costs nothing.
-import { formatAt, isoTime, type Millis, speaks } from '@reknit/base';
+import { isoTime, type Millis, speaks } from '@reknit/base';
 import { sleep } from '@reknit/runtime';
 import type { Call } from '../../model/replication-driver.js';
 import { generationOf, historyOf, MAIN_HISTORY, newHistory } from '../replication/generation.js';
-import { isSuperseded, RESTORED_RECORD_FORMAT, type Undo } from '../replication/record.js';
+import { isSuperseded, type Undo } from '../replication/record.js';
 import { isForeign } from '../replication/replica.js';
 import { mayBePrimary } from '../replication/step.js';
 import type { BackupSource, RestoreOutlook } from './driver.js';
@@ -89,11 +89,11 @@ export async function restoreDatabase(request: RestoreRequest, context: Context)
   const begunAt = ports.clock.now();
   const tookMs = (): Millis => Math.round(ports.clock.now() - begunAt);
   const histories = new Histories(ports, calls, from);
-  if (into === undefined) await requireReplaceable(ports, 'self');
+  if (into === undefined) await requireReplaceable(ports);
   call.onProgress(`reading ${(from ?? ports.driver()?.settings)?.to}`);
   const source = await histories.choose(request.history);
   const plan = await planRestore(request, { histories, source }, context);
-  if (into === undefined) await requireReplaceable(ports, source.owner);
+  if (into === undefined) await requireReplaceable(ports);
   if (into === undefined && request.isApproved !== true) return plan;
   if (into === undefined && plan.isOtherDatabase && request.force !== true)
     throw backupError('other-cluster', `${whyNotOwn(request, source)} add  --force  to lose ${plan.loss}`);
@@ -183,7 +183,7 @@ async function restoreInPlace(
   const { warnings, undo } = canUndo(source, context) ? await prepareUndo(source, context) : { ...plan, undo: undefined };
   const losesUnstored = canUndo(source, context) && undo === undefined && mayHaveNewestWrites(ports);
   if (losesUnstored && acceptLoss !== true) throw unstoredError(warnings);
-  await requireReplaceable(ports, source.owner);
+  await requireReplaceable(ports);
   const result: DatabaseRestore = {
     ...plan,
     outcome: 'restored',
@@ -321,17 +321,15 @@ function nextGeneration({ role: { record }, clock }: BackupPorts): number {
   return Math.max(Math.floor(clock.wall()), ...used.map((dataset = '') => generationOf(dataset) + 1));
 }
 
-async function requireReplaceable(ports: BackupPorts, owner: ChosenHistory['owner']): Promise<void> {
+async function requireReplaceable(ports: BackupPorts): Promise<void> {
   const level = await ports.level().catch(() => undefined);
-  const why = level === undefined ? 'the store does not answer: bring it back first' : whyNotReplaceable(ports, level, owner);
+  const why = level === undefined ? 'the store does not answer: bring it back first' : whyNotReplaceable(ports);
   if (why !== undefined) throw new Error(`${ports.component} can only be restored with  --into  now, because ${why}`);
 }
 
-function whyNotReplaceable(ports: BackupPorts, level: number, owner: ChosenHistory['owner']): string | undefined {
+function whyNotReplaceable(ports: BackupPorts): string | undefined {
   const { record } = ports.role;
   const { subject, observation, restraint, whyNotPromoted, kept, problem = 'try again' } = ports.role.report();
-  if (formatAt('reknit/roles/', level) < RESTORED_RECORD_FORMAT || (owner !== 'self' && !speaks(level, 'backup-histories')))
-    return 'the fleet still uses the formats of an older version: run  reknit upgrade finish';
   if (record?.dataset === undefined && !awaitsAdoption(ports))
     return `the store has no record of its primary yet${whyNotPromoted === undefined ? '' : ` (${whyNotPromoted})`}`;
   if (restraint?.kind === 'off') return restraint.text;

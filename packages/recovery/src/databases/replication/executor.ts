@@ -1,5 +1,5 @@
 // Feeds inputs to one role machine and carries out its effects. It decides nothing.
-import { createRedactor, FORMATS, type Millis, messageOf, newestLevel, unreachable } from '@reknit/base';
+import { createRedactor, type Millis, messageOf, newestLevel, unreachable } from '@reknit/base';
 import { codeAndValues, saidBy } from '@reknit/base/codes';
 import { type Clock, sleep, type Timer } from '@reknit/runtime';
 import type { FencingWatchdog } from '../../model/fencing-watchdog.js';
@@ -48,13 +48,12 @@ const CHANGING: ReadonlySet<string> = new Set<keyof RoleReport | keyof Observati
   ...(['position', 'extent', 'replicas', 'unappliedBytes', 'verifiedAt', 'coded', 'outages'] as const),
 ]);
 const NO_RESTORE = 'its driver cannot restore a backup';
-const LEVEL = FORMATS['reknit/roles/'][0]!.level;
 
 /** All that the role of one instance needs from its host. */
 export interface RolePorts {
   readonly clock: Clock;
   readonly store: StoreClient;
-  readonly level: Pick<AgentsLevel, 'inUse' | 'look'>;
+  readonly level: Pick<AgentsLevel, 'inUse' | 'look' | 'requireFloor'>;
   readonly watchdog: FencingWatchdog;
   readonly memory: RoleMemory;
   driver(): ReplicationDriver;
@@ -302,7 +301,6 @@ export class RoleExecutor {
     this.#signals.set(lane, signal);
     return {
       signal,
-      level: this.#ports.level.inUse(),
       epoch: this.#machine.record?.epoch,
       tell: (text) => (this.#hasEnded ? undefined : this.#ports.tell(text)),
       page: (text) => (this.#hasEnded ? undefined : this.#ports.page(text)),
@@ -323,9 +321,8 @@ export class RoleExecutor {
   async #read(component: string): Promise<Results['read']> {
     const { store, level } = this.#ports;
     // A new database begins with the features of the level, which may have risen a moment ago.
-    if (level.inUse() < (this.#stored === undefined ? newestLevel() : LEVEL)) await level.look(STORE_CALL);
-    if (level.inUse() < LEVEL)
-      throw new Error('the fleet still uses the formats of an older version: run  reknit upgrade finish');
+    if (this.#stored === undefined && level.inUse() < newestLevel()) await level.look(STORE_CALL);
+    await level.requireFloor(STORE_CALL);
     const keys = await store.listKeys('_system', rolePrefix(component), STORE_CALL);
     const revision = keys.find(({ key }) => key === recordKey(component))?.modRevision ?? 0;
     const isLeased = keys.some(({ key }) => key === leaseKey(component));

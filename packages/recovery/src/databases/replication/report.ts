@@ -22,7 +22,7 @@ import { describeUnfit, successors } from './synchronous.js';
 import { serves } from './term.js';
 import { isVerified, whyWritesFail } from './write-check.js';
 
-/** A store that starts with the agent needs some seconds to elect its leader, and a new one to reach its level. */
+/** A store that starts with the agent needs some seconds to elect its leader, and one below the floor to raise its level. */
 const STORE_STARTS_WITHIN_MS: Millis = 30_000;
 /** Only the calls that create or copy data take longer than this. */
 const CALL_HANGS_AFTER_MS: Millis = 30_000;

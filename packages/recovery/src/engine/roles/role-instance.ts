@@ -6,7 +6,6 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import { InstanceBackup } from '../../databases/backup/instance-backup.js';
 import type { HeardReport, RoleReport, RoleRestraint, RoleView } from '../../databases/replication/contract.js';
 import { RoleExecutor } from '../../databases/replication/executor.js';
-import { withLeaseAt } from '../../databases/replication/lease.js';
 import { mayBePrimary } from '../../databases/replication/step.js';
 import { describeChoices } from '../../model/advice.js';
 import type { Peer, ReplicationSettings } from '../../model/replication-driver.js';
@@ -176,7 +175,7 @@ export class RoleInstance {
       wall: host.wall(),
       component,
       self,
-      settings: withLeaseAt(host.level.inUse(), settings),
+      settings,
       process: this.#process,
       isStopping: state?.kind === 'stopping',
       isRepairing: state?.kind === 'stopping' && state.next === 'go-on' && incident !== undefined && !incident.request,

@@ -8,7 +8,6 @@ import type { StateName } from '../../model/subject.js';
 import type { Restraints } from '../../recover/restraint.js';
 import type { HostView } from '../../recover/why-not.js';
 import type { Notice } from '../../report/pages/pager.js';
-import type { AgentsLevel } from '../../state/agents-level.js';
 import type { SubjectMemory } from '../../state/journal/entries.js';
 import type { Journal } from '../../state/journal/journal.js';
 import type { PlacementControl } from '../placement/placement-control.js';
@@ -27,7 +26,6 @@ export interface MoveContext {
   readonly runtime: Runtime;
   readonly driver: CompleteDriver;
   readonly store: StoreClient;
-  readonly level: AgentsLevel;
   readonly journal: Journal;
   readonly settings: {
     readonly probeTimeoutMs: Millis;

@@ -1,7 +1,7 @@
 // An operator's drain, undrain and rebalance. Each only writes its wish into the store, where the hosts find it, so it can be given on any
 // host and outlives its command. Every answer rests on a new read through a quorum.
 
-import { messageOf, speaks, toHex } from '@reknit/base';
+import { messageOf, toHex } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { RequestRefused } from '../../model/request-refused.js';
 import type { Condition, Write } from '../../model/store-client.js';
@@ -66,7 +66,7 @@ export class MoveRequests {
   }
 
   async drain({ by, dryRun, host = this.#mover.parts.host }: Order): Promise<MovesReport> {
-    const fleet = await this.#readForChange();
+    const fleet = await this.#read();
     const request = this.#newRequest('drain', by);
     requireHost(host, fleet);
     const steps = drainSteps(host, [], request, fleet);
@@ -116,7 +116,7 @@ export class MoveRequests {
 
   /** The moves that are under way already are listed too, so that a repeated command follows them. */
   async rebalance({ by, dryRun }: Order): Promise<MovesReport> {
-    const fleet = await this.#readForChange();
+    const fleet = await this.#read();
     const request = this.#newRequest('rebalance', by);
     for (const host of fleet.hosts) {
       const availability = fleet.availabilityOf(host.name);
@@ -169,13 +169,6 @@ export class MoveRequests {
 
   #newRequest(cause: MoveRequest['cause'], by: string): MoveRequest {
     return { id: toHex(this.#mover.parts.context.runtime.random.bytes(8)), cause, by };
-  }
-
-  async #readForChange(): Promise<FleetView> {
-    const { level } = this.#mover.parts.context;
-    await level.look(CALL).catch(refuseWithoutStore);
-    if (speaks(level.inUse(), 'host-drains')) return await this.#read();
-    throw new RequestRefused(say('command.upgrade-unfinished'));
   }
 
   async #read(): Promise<FleetView> {

@@ -8,7 +8,7 @@
 //
 // A record with guarantors outlives its lease until one of them removes it (hold-promises.ts). So the promises also bind a controller
 // that has given none, such as that of a new host.
-import { FIRST_RELEASED_LEVEL, type Millis, speaks } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import type { Clock } from '@reknit/runtime';
 import type { CallOptions, Committed, LeaseId, StoreClient, Write } from '../../model/store-client.js';
 import { Lease } from '../../state/lease.js';
@@ -25,8 +25,6 @@ export interface HostHoldOptions {
   readonly agentId: string;
   readonly observer: string;
   readonly callTimeoutMs: Millis;
-  /** Returns the level of the formats that all agents read. */
-  readonly level?: () => number;
 }
 
 interface Session {
@@ -153,9 +151,8 @@ export class HostHold {
   }
 
   #record(session: LeaseId): Written {
-    const { host, level } = this.#options;
-    const peers = speaks(level?.() ?? FIRST_RELEASED_LEVEL, 'hold-promises') ? this.peers : [];
-    const guarantors = [...new Set(peers)].filter((peer) => peer !== host).sort();
+    const { host } = this.#options;
+    const guarantors = [...new Set(this.peers)].filter((peer) => peer !== host).sort();
     return { guarantors, value: this.#value(guarantors.length > 0 ? { guarantors, session } : {}) };
   }
 

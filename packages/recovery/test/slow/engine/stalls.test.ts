@@ -1,7 +1,7 @@
 // Instances that must not run twice go on without the store while all other hosts promise not to replace them.
 import { describe, expect, it } from 'vitest';
 import { searchSize, seedsFrom } from '../../../../../tests/support/search-size.js';
-import { hostKey, leaseKey, placeKey } from '../../../src/fleet/placement/place.js';
+import { hostKey, placeKey } from '../../../src/fleet/placement/place.js';
 import { type Incident, verdictOf } from '../../../src/index.js';
 import { controllerOf, hostsOf } from '../../support/fleet.js';
 import { answered } from '../../support/incidents.js';
@@ -74,7 +74,7 @@ describe('during a stall of the store', () => {
     const all = await new GossipingFleet().start();
     const { world, pids } = all;
     all.stall();
-    all.older.add('d');
+    all.silent.add('d');
     all.startAgent('d');
     await world.clock.advance(30_000);
     world.cutOff.delete('b');
@@ -121,15 +121,6 @@ describe('during a stall of the store', () => {
     places.book.write({ ...place, where: { kind: 'at', host: 'b', since: 0 } }, modRevision).catch(() => undefined);
     await all.world.clock.advance(10);
     expect(places.objectionTo('n1')).toContain('no quorum');
-  });
-
-  it('below level 6 the record of a host goes with its lease, and its instances end', async () => {
-    const all = await new GossipingFleet().start(undefined, 5);
-    expect(all.world.store.has(`_system/${leaseKey('a')}`)).toBe(false);
-    all.stall();
-    await all.world.clock.advance(20_000);
-    expect(all.pids).toEqual([]);
-    expect(all.world.store.has(`_system/${hostKey('a')}`)).toBe(false);
   });
 });
 
@@ -218,6 +209,6 @@ describe('a fence', () => {
 });
 
 it.each(seedsFrom(1, searchSize({ short: 6, long: 1000 })))(
-  'no instance runs twice through stalls, one-sided cuts, restarts and new or older agents (seed %i)',
+  'no instance runs twice through stalls, one-sided cuts, restarts and new or silent agents (seed %i)',
   async (seed) => expect(await walkThroughStalls(seed)).toBeUndefined(),
 );

@@ -1,6 +1,6 @@
 // etcdserverpb.Auth. Users belong to the keyspace `default`, whichever keyspace a call names. Every call first passes a read
 // barrier, so its caller is judged by the newest users and roles. A change is judged once more when its entry is applied.
-import { EMPTY_BYTES, fromBinaryString, type Millis } from '@reknit/base';
+import { EMPTY_BYTES, fromBinaryString } from '@reknit/base';
 import {
   decodeAuthDisableRequest,
   decodeAuthEnableRequest,
@@ -37,7 +37,6 @@ import { type Caller, encodeCallerRequest } from '../../auth/caller.js';
 import { AuthChange } from '../../auth/changes.js';
 import { AuthErrors } from '../../auth/errors.js';
 import { OPEN_END, type PermissionRecord, ROOT } from '../../auth/record.js';
-import { speaks } from '../../cluster/level.js';
 import { EtcdErrors } from '../../errors.js';
 import { Operation } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
@@ -232,31 +231,17 @@ function afterBarrier<Request>(
   };
 }
 
-/** The level of a new cluster rises a moment after its start, so a change waits two seconds for it. */
-const LEVEL_LOOKS = 40;
-const LOOK_EVERY: Millis = 50;
-
-const LEVEL_TOO_LOW: Failure = {
-  code: Status.failedPrecondition,
-  message:
-    'reknit: users and roles need level 4, which this cluster does not use yet; run this version on every member and agent, then  reknit upgrade finish',
-};
-
 interface Proposal {
   readonly name: keyof typeof AuthChange;
   readonly caller: Caller;
   readonly request: Uint8Array;
 }
 
-function propose(member: ApiMember, call: AuthCall<unknown>, proposal: Proposal, looksLeft: number = LEVEL_LOOKS): void {
+function propose(member: ApiMember, call: AuthCall<unknown>, proposal: Proposal): void {
   const { group, context, reply } = call;
   const { name, caller, request } = proposal;
   if (!context.open) return;
   if (member.closed) return reply.fail(EtcdErrors.stopped);
-  if (!group.auth.access.enabled && !speaks(member.reconfiguration.applied, 'users')) {
-    if (looksLeft === 0) return reply.fail(LEVEL_TOO_LOW);
-    return void member.runtime.clock.after(LOOK_EVERY, () => propose(member, call, proposal, looksLeft - 1));
-  }
   group.write(Operation.auth, encodeCallerRequest({ operation: AuthChange[name], caller, request }), {
     applied: (result) => {
       if (result.kind !== 'auth') return reply.fail(MALFORMED);

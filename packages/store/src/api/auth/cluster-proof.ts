@@ -1,13 +1,13 @@
 // Decides what the proof of the cluster's secret opens while authentication is on. No user is involved, so neither a lost quorum nor a
 // forgotten password locks the agents out. A secret that was derived from the cluster token opens only the routes that report state.
-import { challengeText, currentSecret, FEATURES, isDerivedSecret, PROOF_HEADER, speaks } from '@reknit/base';
+import { challengeText, currentSecret, isDerivedSecret, PROOF_HEADER } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import { type CallContext, type Failure, type HttpHead, Status } from '@reknit/grpc';
 import { agentsIn } from '../../cluster/agents.js';
 import { EtcdErrors } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import { type ApiMember, KEYSPACE_METADATA } from '../context.js';
-import { type GuardedMember, mayHaveMissedEnabling } from './missed-enabling.js';
+import { mayHaveMissedEnabling } from './missed-enabling.js';
 import { ProofChecker, type ProofVerdict } from './proof-checker.js';
 
 const DERIVED_CURE = 'give the members a real one with --secret-file; see  reknit secret rotate --help';
@@ -72,7 +72,7 @@ export function systemRefusal(context: CallContext): Failure | undefined {
 }
 
 /** Returns the reason why a request may not use a control route, if any. */
-export function routeRefusal(member: GuardedMember, request: HttpHead, derived: 'opens' | 'refused'): string | undefined {
+export function routeRefusal(member: ApiMember, request: HttpHead, derived: 'opens' | 'refused'): string | undefined {
   const { authEnabled, options } = member;
   const isPrivate = options.isPrivate === true;
   if (!isPrivate && !authEnabled && !mayHaveMissedEnabling(member)) return undefined;
@@ -108,9 +108,6 @@ export function enableVeto(member: ApiMember, done: (refusal: Failure | undefine
 
 function whyAgentsWouldBeLockedOut({ options }: ApiMember, system: Group): string | undefined {
   const agents = agentsIn(system);
-  const old = agents.filter(({ level }) => !speaks(level ?? 0, 'users')).map(({ name }) => name);
-  if (old.length > 0)
-    return `these agents cannot prove the cluster secret, because they support only levels below ${FEATURES.users}: ${old.join(', ')}; start the new version there, or stop them`;
   // An agent that is restarting, or keeps its records in another etcd, has no record here.
   const isHealed = agents.length > 0 || options.supervised === true;
   return isHealed && isDerivedSecret(currentSecret(options.secret))

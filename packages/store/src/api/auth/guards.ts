@@ -16,7 +16,7 @@ import { type ApiMember, KEYSPACE_METADATA, leaderRequired } from '../context.js
 import { HeldStream, IGNORED } from '../held-stream.js';
 import { admitProof, isProven, passesInDoubt, systemRefusal, UNSURE } from './cluster-proof.js';
 import { type AccessCheck, denial, tokenOf } from './identify.js';
-import { type GuardedMember, mayHaveMissedEnabling } from './missed-enabling.js';
+import { mayHaveMissedEnabling } from './missed-enabling.js';
 
 /** The check of `handler` depends on the keys or names in the request, so the method's handler makes it. */
 type Rule = 'handler' | 'user' | 'root' | 'alarm';
@@ -49,7 +49,7 @@ const LOCAL = /\/(Snapshot|Hash|HashKV|Defragment)$/;
 const REVEALING = /\/(Range|RangeStream|Txn|Watch|LeaseTimeToLive|LeaseLeases|Leader|Observe|Snapshot)$/;
 
 /** Tells whether users may be on elsewhere although they are off here. A learner refuses reads anyway until it has caught up. */
-function isInDoubt(member: GuardedMember, group: Group, path: string): boolean {
+function isInDoubt(member: ApiMember, group: Group, path: string): boolean {
   if (member.authEnabled || !mayHaveMissedEnabling(member) || member.closed || !REVEALING.test(path)) return false;
   return !member.isLearner || group.caughtUpOnce || path.endsWith('/Snapshot');
 }
@@ -61,7 +61,7 @@ const ANY_USER: AccessCheck = (access, caller) => access.checkUser(caller);
 const ROOT_ONLY: AccessCheck = (access, caller) => access.checkRoot(caller);
 
 /** Returns the method behind its guard. While authentication is off, a call passes at once. */
-export function guarded(member: GuardedMember, path: string, method: Method): Method {
+export function guarded(member: ApiMember, path: string, method: Method): Method {
   const rule = ruleOf(path);
   if (method.kind === 'bidirectional') return { ...method, handle: guardedStream(member, path, rule, method.handle) };
   const changes = method.kind === 'unary' && method.undecided !== undefined;
@@ -148,7 +148,7 @@ function isBehindToken(member: ApiMember, { auth, space }: Group, context: CallC
   return token !== undefined && !member.closed && auth.tokens.isAhead(token, auth.access, space.applied.index);
 }
 
-function guardedStream(member: GuardedMember, path: string, rule: Rule, handle: BidirectionalHandler): BidirectionalHandler {
+function guardedStream(member: ApiMember, path: string, rule: Rule, handle: BidirectionalHandler): BidirectionalHandler {
   return (context, reply) => {
     const group = member.group('default');
     const doubts = group !== undefined && isInDoubt(member, group, path);

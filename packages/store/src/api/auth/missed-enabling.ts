@@ -1,23 +1,19 @@
 // Tells whether users may be on although this member has not applied the enabling. It needs no quorum, and is never true in a
 // cluster that has not begun to set up users.
 import { ROOT } from '../../auth/record.js';
-import { speaks } from '../../cluster/level.js';
 import { Operation, operationOf } from '../../group/envelope.js';
 import type { Group } from '../../group/group.js';
-import type { DataDirectory } from '../../storage/data-directory.js';
 import type { ApiMember } from '../context.js';
 
 const READ_BYTES_MAX = 1024 * 1024;
 
-export type GuardedMember = ApiMember & { readonly directory: Pick<DataDirectory, 'configuration'> };
-
 /** The log of a starting member is searched only once. Entries that come later are applied as soon as they are decided. */
 const lastAuthIndexes = new WeakMap<Group, number>();
 
-export function mayHaveMissedEnabling(member: GuardedMember): boolean {
+export function mayHaveMissedEnabling(member: ApiMember): boolean {
   const group = member.group('default');
   // The client port opens a moment before the state does.
-  if (group === undefined) return speaks(member.directory.configuration, 'users');
+  if (group === undefined) return member.directory.genesis?.started === true;
   if (group.caughtUpOnce && group.hasLeader) return false;
   // Users cannot be enabled without root.
   if (group.auth.access.users.has(ROOT)) return true;

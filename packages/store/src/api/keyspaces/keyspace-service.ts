@@ -10,11 +10,10 @@
 //   Survey    { name }                            → { shards: ShardSurvey[] }
 //   Recover   { name, shards, off, above?, id? }  → { ids }, those of all its shards
 //   Fill      a FillRequest, which is not JSON    → {}
-import { EMPTY_BYTES, FEATURES, MalformedBytesError, type Millis, utf8Decode, utf8Encode } from '@reknit/base';
+import { EMPTY_BYTES, MalformedBytesError, type Millis, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
 import { type Failure, Status, type UnaryHandler } from '@reknit/grpc';
 import type { Configuration } from '../../configuration/record.js';
-import type { UpgradeParticipant } from '../../configuration/upgrade.js';
 import { EtcdErrors } from '../../errors.js';
 import { wantedRepairs } from '../../shards/placement.js';
 import { candidatesOf } from '../../shards/rebalancer.js';
@@ -110,7 +109,7 @@ function create(call: Call): void {
         else call.ok(summaryOf(keyspace));
       },
     );
-  whenLevelIsKnown(call, call.system.requestTimeout, () => whenAllAnswer(call, call.member.options.electionTimeout, place));
+  whenAllAnswer(call, call.member.options.electionTimeout, place);
 }
 
 /** A member that is just starting, or was suspected for a moment, should not have to get its share by moves. */
@@ -119,16 +118,6 @@ function whenAllAnswer(call: Call, left: Millis, then: () => void): void {
   if (member.closed || !context.open) return call.fail(EtcdErrors.noLeader);
   if (left <= 0 || silentMembers(member).length === 0) then();
   else member.runtime.clock.after(LOOK_EVERY, () => whenAllAnswer(call, left - LOOK_EVERY, then));
-}
-
-/** A new cluster gets its level a moment after it begins to serve. Unless a participant is older, that is no reason to refuse. */
-function whenLevelIsKnown(call: Call, left: Millis, then: () => void): void {
-  const { reconfiguration, runtime, closed } = call.member;
-  if (closed || !call.context.open) return call.fail(EtcdErrors.noLeader);
-  const now = reconfiguration.applied;
-  const isOlder = ({ level }: UpgradeParticipant): boolean => level !== undefined && level < FEATURES.keyspaces;
-  if (left <= 0 || now === undefined || now.level !== undefined || reconfiguration.participants(now).some(isOlder)) then();
-  else runtime.clock.after(LOOK_EVERY, () => whenLevelIsKnown(call, left - LOOK_EVERY, then));
 }
 
 function listOf(member: ApiMember, now: Configuration): KeyspaceList {

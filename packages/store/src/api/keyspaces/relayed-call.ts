@@ -1,7 +1,7 @@
 // The two ends of a call that a member relays to another, which holds its shard. A call takes at most this one hop.
 //
 // open: `u32 shard | string path | bool requires leader | string peer | bool may decline`, followed by the request unless the call is
-//       bidirectional. Versions up to 0.3.0 neither write nor read the last field.
+//       bidirectional.
 // end:  `u8 status | string message`
 import { ByteReader, ByteWriter, copyOf, EMPTY_BYTES, equalBytes, sharedCopyOf, utf8Decode, utf8Encode } from '@reknit/base';
 import type { NodeId } from '@reknit/consensus';
@@ -179,7 +179,7 @@ export class IncomingCall implements ChannelHandlers, Sink {
       path: received.path.decode(reader.bytesView()),
       requiresLeader: reader.bool(),
       peer: `${this.#channel().peer} ${received.peer.decode(reader.bytesView())}`,
-      mayDecline: reader.remaining > 0 && reader.bool(),
+      mayDecline: reader.bool(),
     };
     if (this.#methods.get(this.#opened.path)?.kind === 'bidirectional') this.#begin(this.#opened, EMPTY_BYTES);
   }

@@ -18,8 +18,8 @@ import type { Group } from '../../group/group.js';
 import type { Replica } from '../../shards/replicas.js';
 import type { ShardTable } from '../../shards/table.js';
 import { denial, failWhenEnabled, identify } from '../auth/identify.js';
-import { type GuardedMember, mayHaveMissedEnabling } from '../auth/missed-enabling.js';
-import { headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
+import { mayHaveMissedEnabling } from '../auth/missed-enabling.js';
+import { type ApiMember, headerOf, KEYSPACE_METADATA, leaderRequired, learnersRefusal } from '../context.js';
 import { HeldStream } from '../held-stream.js';
 import { type Address, addressOf, destinationOf, METHOD_RULES, type MethodRule, WATCH } from './addressing.js';
 import { awaitRestore } from './await-restore.js';
@@ -54,7 +54,7 @@ interface Routing {
 }
 
 export class KeyspaceRouter {
-  readonly #member: GuardedMember;
+  readonly #member: ApiMember;
   readonly #methods: Services;
   readonly #hints: RouteHints;
   readonly #watchRequests = { bytes: 0 };
@@ -63,7 +63,7 @@ export class KeyspaceRouter {
   #latest: { readonly table: ShardTable; readonly metadata: string; readonly address: Address | Failure } | undefined;
 
   /** @param services the methods without any guard, which serve the calls of this member's replicas */
-  constructor(member: GuardedMember, services: Services) {
+  constructor(member: ApiMember, services: Services) {
     const { relay, replicas } = member.shards;
     const methods = new Map([...services].filter(([path]) => path in METHOD_RULES)).set(REPORT, reportMethod(member));
     methods.set(HOLDINGS, holdingsMethod(member)).set(FILL, FILL_METHOD);

@@ -50,7 +50,7 @@ export interface Claim {
   readonly predecessor: 'gone' | 'self' | 'unknown';
 }
 
-/** The claim travels in the place of a boot id, which the proof covers. Versions up to 0.4.0 ignore it. */
+/** The claim travels in the place of a boot id, which the proof covers. */
 const CLAIM = 'self-heal ';
 
 export const encodeClaim = (claim: Claim): string => CLAIM + JSON.stringify(claim);
@@ -70,7 +70,7 @@ export const encodeReport = (report: PeerReport): string => JSON.stringify(repor
 /** Returns undefined for a malformed one. */
 export function decodeReport(json: string): PeerReport | undefined {
   try {
-    const { isEmpty, genesis, living, incarnations, removed, needed = [], outAs, hasReturned } = parse(json);
+    const { isEmpty, genesis, living, incarnations, removed, needed, outAs, hasReturned } = parse(json);
     return {
       isEmpty: isEmpty === true,
       genesis: optional(genesis, (given) => genesisOf(fields(given))),

@@ -1,7 +1,7 @@
 // Makes the directory of a self-healing member fit to be opened. A directory with usable data is left alone. Otherwise the member listens
 // for its peers without a store, asks all of them in rounds, and does what decide.ts makes of the answers. Its data stay in place until
 // the cluster has admitted their successor, so it can be stopped at any moment.
-import { backOffMs, MalformedBytesError, type Millis, toHex } from '@reknit/base';
+import { backOffMs, FLOOR_LEVEL, MalformedBytesError, type Millis, toHex } from '@reknit/base';
 import { addressOfUrl, DiskError, type Runtime, type Session, type Timer } from '@reknit/runtime';
 import type { MemberOptions } from '../../options.js';
 import { whyDuplicate } from '../../peers/duplicates.js';
@@ -153,6 +153,9 @@ class Preparation {
       ...own,
       bootId: this.#bootId,
       secret,
+      // It knows no peer, so it welcomes none.
+      level: FLOOR_LEVEL,
+      levelForPeers: () => FLOOR_LEVEL,
       knows: () => false,
       objection: () => undefined,
       news: () => undefined,
@@ -244,7 +247,7 @@ class Preparation {
     storeAdmission(disk, stagingOf(path).entries, joined);
     if (this.#contents.outAs === 'quarantined' && this.#sharesLoss) keepAsFork(disk, path, joined.genesis.branch);
     if (this.#contents.held === undefined) swapUnused(disk, path);
-    else if (shards === undefined) return this.#wait('a member of an older version cannot vouch for these data: upgrade it');
+    else if (shards === undefined) return this.#wait('the member that has admitted this one has not vouched for its data');
     else setAside(this.#runtime, path, joined.incarnation, { branch: joined.genesis.branch, shards });
     log.log('info', 'admitted as a new member, which fetches its data from the others', { memberId: joined.memberId });
     return { ...this.#options, initialCluster: this.#healing.members };

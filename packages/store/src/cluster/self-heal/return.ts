@@ -6,7 +6,6 @@ import { voterIds } from '../../configuration/plans.js';
 import type { Configuration } from '../../configuration/record.js';
 import { membersOf, shardsOf } from '../../shards/table.js';
 import { tableOf } from '../../shards/table-changes.js';
-import { speaks } from '../level.js';
 import type { Contents } from './directory.js';
 import type { AskedPeer } from './inquiry.js';
 
@@ -19,7 +18,7 @@ export function neededMembers(
   answers: (member: NodeId) => boolean,
   isStranded: (shard: number) => boolean,
 ): readonly string[] {
-  if (now === undefined || !speaks(now, 'quarantine-returns')) return [];
+  if (now === undefined) return [];
   const lacksMajority = (voters: readonly NodeId[]): boolean => voters.filter(answers).length <= voters.length / 2;
   const shards = [...shardsOf(tableOf(now))].filter(
     ({ shard }) => isStranded(shard.id) || lacksMajority(membersOf(shard.replicas)),

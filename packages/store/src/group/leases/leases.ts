@@ -30,8 +30,6 @@ export interface LeasesHost extends WitnessHost {
   readonly opensAt?: number | undefined;
   /** By default the leases have a clock of their own, which needs a tick ten times a second. */
   readonly clock?: LeaseClock | undefined;
-  /** Tells whether the cluster's level lets a voter ask the leader for ages. */
-  recallsAges?(): boolean;
   /** A checker learns each age on which this leader relies. */
   onAge?(id: bigint, age: Millis): void;
   now(): Millis;
@@ -188,7 +186,7 @@ export class GroupLeases implements Schedulable {
   #mayRecall(): boolean {
     const { leader, stage } = this.#host.status();
     const isWitness = stage.voters.length > 1 && stage.voters.includes(this.#host.self);
-    return isWitness && this.#wasOpen && leader !== undefined && this.#host.recallsAges?.() === true;
+    return isWitness && this.#wasOpen && leader !== undefined;
   }
 
   #ask(leader: NodeId, batch: number, questions: readonly Question[]): boolean {

@@ -19,8 +19,8 @@ const Message = { notice: 1, receipt: 2, survey: 3, ages: 4 } as const;
 export interface WitnessHost {
   readonly self: NodeId;
   status(): ReconfigurableStatus;
-  /** Tells whether that member, which may be this one, is known to use the cluster level that has witnesses. */
-  usesWitnesses?(member: NodeId): boolean;
+  /** Tells whether that peer is known to follow rule 1. One of 0.7.0 does not until it has stored the level of its cluster. */
+  tellsRenewals(peer: NodeId): boolean;
   /** Returns false if the part would be lost. */
   send(to: NodeId, kind: number, write: (writer: ByteWriter) => void): boolean;
   /** Something is to be sent or proposed. */
@@ -51,7 +51,7 @@ export class Witnesses {
     if (term === this.#term) return;
     this.#term = term;
     this.#survey = undefined;
-    if (term === undefined || !this.#areUsedBy(this.#host.self)) return;
+    if (term === undefined) return;
     const { voters } = this.#host.status().stage;
     this.#survey = new AgeSurvey(leases, { voters, found, ask: (voter, page, asked) => this.#ask(voter, term, page, asked) });
   }
@@ -62,7 +62,7 @@ export class Witnesses {
 
   /** The message may ask for the barrier of a renewal that nobody is told of. */
   onProtocolMessage(from: NodeId): void {
-    if (!this.#areUsedBy(from)) this.#ages.forget();
+    if (!this.#host.tellsRenewals(from)) this.#ages.forget();
   }
 
   /** Call this before asking for the barrier. Call the result once after it: it tells whether the renewals may be answered. */
@@ -70,7 +70,6 @@ export class Witnesses {
     const { self } = this.#host;
     if (ids.length === 0) return () => true;
     this.#ages.note(ids);
-    if (!this.#areUsedBy(self)) return () => !this.#areUsedBy(self);
     const { voters } = this.#host.status().stage;
     const number = this.#nextNotice++;
     const noted = new Set([self]);
@@ -132,10 +131,6 @@ export class Witnesses {
       content?.(writer);
     });
     this.#host.wake();
-  }
-
-  #areUsedBy(member: NodeId): boolean {
-    return this.#host.usesWitnesses?.(member) === true;
   }
 }
 

@@ -215,7 +215,7 @@ export class Channel {
     const writer = this.#host.links.writer(this.peer);
     if (writer === undefined) return false;
     // A call is relayed only if a table exists, which proves that every member reads this part.
-    const lengthAt = beginPart(writer, PartKind.relay, anyLevel);
+    const lengthAt = beginPart(writer, PartKind.relay);
     writer
       .u8(this.side)
       .u64(this.id)
@@ -228,7 +228,5 @@ export class Channel {
     return true;
   }
 }
-
-const anyLevel = (): number => Number.POSITIVE_INFINITY;
 
 const costOf = ({ length }: Uint8Array): number => length + MESSAGE_OVERHEAD_BYTES;

@@ -110,12 +110,6 @@ describe('a diverged replica', () => {
     wrong.start();
     expectReplaced(cluster, wrong);
   });
-
-  it('is not looked for before the cluster has level 6', () => {
-    const [cluster, wrong] = diverged(3, 'follower', { corruptionChecks: { interval: 1000 }, level: 5 });
-    cluster.run(5000);
-    expect([hasFirstReplica(cluster, wrong), cluster.describe().shards[0]!.error]).toEqual([true, undefined]);
-  });
 });
 
 it('The corruption checks accuse nobody while replicas move and their keyspace is deleted', () => {

@@ -1,7 +1,6 @@
 // The rules by which shards wake are in rules.test.ts.
 import { expect, it } from 'vitest';
 import { shardCalls } from '../../shards/shard-calls.js';
-import { ShardedCluster } from '../../shards/sharded-cluster.js';
 import { isAsleep, sleepingShard } from '../../shards/sleeping.js';
 import { describeOverProtocols } from '../../support/over-protocols.js';
 import type { TestMember } from '../../support/test-cluster.js';
@@ -33,19 +32,5 @@ describeOverProtocols('an idle shard', () => {
     cluster.bringUp(followers[0]);
     untilAsleep();
     expect(replica(followers[0]).space.revision).toBe(replica(leader).space.revision);
-  });
-
-  it('sends a quarter of the heartbeats below level 6, keeps its leader, and replaces a hung one as soon as ever', () => {
-    const cluster = new ShardedCluster(3, { rebuildReplicasAfter: 300_000, level: 5 }).create(1);
-    cluster.fill(1);
-    cluster.run(1000);
-    const leader = cluster.holders()[0]!;
-    const { round } = cluster.replica(leader)!.status;
-    // Two followers get a heartbeat every 400 ms, and answer it.
-    expect(shardCalls('onPart', () => cluster.run(8000))).toBeLessThanOrEqual(4 * 21);
-    expect(cluster.replica(leader)!.status).toMatchObject({ role: 'leader', round });
-    leader.machine.pause();
-    const leads = (each: TestMember): boolean => each !== leader && cluster.replica(each)!.status.role === 'leader';
-    cluster.until(() => cluster.members.some(leads), 'another replica leads', 500);
   });
 });

@@ -68,11 +68,6 @@ describe('managing keyspaces', () => {
     expect(refusal({ member: 'n1' }, 'Drain')).toMatch(/needs 3 members.*add a member first/);
   });
 
-  it('needs level 5', () => {
-    const create = (options: object) => new ShardedCluster(1, options).ask('Create', { name: 'a', replicas: 1 }).failure?.message;
-    expect(create({ level: 4 })).toMatch(/need cluster level 5, and this cluster uses 4/);
-  });
-
   it('can be created as soon as a new cluster serves, before that has its level', () => {
     const cluster = new TestCluster(1).started();
     const [only] = cluster.members;

@@ -3,7 +3,6 @@ import { createRangeRequest, encodeRangeRequest } from '@reknit/etcd-api';
 import { describe, expect, it } from 'vitest';
 import { nodeIdOf } from '../../../src/cluster/identity.js';
 import type { PlannedMove } from '../../../src/index.js';
-import { forceNewCluster, MEMBER_DEFAULTS } from '../../../src/index.js';
 import { REBUILD_AFTER, ShardedCluster } from '../../shards/sharded-cluster.js';
 import { change, settled } from '../../support/changes.js';
 import { ALL } from '../../support/etcd-calls.js';
@@ -253,12 +252,5 @@ describe('guards', () => {
     expect([successor.up, successor.ready]).toEqual([true, false]);
     cluster.until(() => !successor.up, 'it has exited');
     cluster.expectFilled(KEYS);
-  });
-
-  it('refuses an unsafe recovery below level 6, where it would lose the shards', () => {
-    const cluster = new ShardedCluster(3, { level: 5 }).create(1);
-    const [{ machine, member }] = cluster.members as [TestMember];
-    machine.kill();
-    expect(() => forceNewCluster(machine.boot(), { ...MEMBER_DEFAULTS, ...member.options })).toThrow(/would lose orders/);
   });
 });

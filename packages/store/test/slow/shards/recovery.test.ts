@@ -118,14 +118,6 @@ describe('the recovery of a shard', () => {
     untilWhole(cluster);
     cluster.expectFilled(KEYS);
   });
-
-  it('needs level 6, below which the table has no new field', () => {
-    const cluster = new ShardedCluster(3, { level: 5 }).create(1, 1);
-    cluster.must('Delete', { name: 'orders' });
-    lose(cluster, cluster.create(1, 1).holders());
-    expect(cluster.ask('Recover', orderFor(cluster, 'empty')).failure?.message).toMatch(/need cluster level 6/);
-    expect(JSON.stringify(cluster.table)).not.toMatch(/formerNames|lastJump|firstRevision/);
-  });
 });
 
 describe('a new keyspace', () => {
