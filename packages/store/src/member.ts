@@ -1,17 +1,10 @@
-// A store member: one log, the links to its peers, and the replicated groups (keyspaces) that it hosts. It handles each burst of input
-// in one *turn*, in which nothing waits. A write passes these steps, which are the numbered sections here and in group/group.ts:
-//
-//   1. Receive    api/kv.ts checks the request and queues it with `Group.write`. Messages from peers arrive in `#onPart`.
-//                 Both only ask for a turn, so everything that arrives together shares one.
-//   2. Replicate  `Group.beginTurn` proposes the queued writes, or forwards them to the leader. Each peer gets one frame a turn.
-//   3. Persist    The new entries of all groups go to the log as one batch. When it is durable, the acknowledgements leave.
-//   4. Apply      In a later turn, once a majority has the entry, `Group.finishTurn` applies it (group/state-machine.ts).
-//   5. Reply      The member that received the write finds its waiter by the entry's envelope, and answers (group/writes.ts).
+// A store member: one log, the links to its peers, and the replicated groups (keyspaces) that it hosts. This file builds those parts,
+// starts, ticks and closes them, and reports their state. member-turns.ts follows a write through them.
 //
 // Membership is in cluster/coordinator.ts. Failure detection, disk space and scrubbing are in health/, upkeep in housekeeping/, and
 // the groups that come and go in shards/.
-import { type ByteReader, type Millis, newestLevel, toHex } from '@reknit/base';
-import type { BeginEffect, NodeId } from '@reknit/consensus';
+import { type Millis, newestLevel, toHex } from '@reknit/base';
+import type { NodeId } from '@reknit/consensus';
 import type { Runtime } from '@reknit/runtime';
 import type { GroupId, Wal } from '@reknit/wal';
 import { ClusterCoordinator } from './cluster/coordinator.js';
@@ -23,19 +16,18 @@ import { Readiness } from './cluster/readiness.js';
 import type { Reconfiguration } from './configuration/reconfiguration.js';
 import { CopyPace } from './group/copy-pace.js';
 import type { Group } from './group/group.js';
-import type { BegunTurn, GroupHost, SharedByGroups, Storing } from './group/group-host.js';
+import type { GroupHost, SharedByGroups } from './group/group-host.js';
 import { GroupSet } from './group/group-set.js';
 import { openGroup } from './group/open-group.js';
 import { DiskSpace } from './health/disk-space.js';
 import { DiskSpacePolicy } from './health/disk-space-policy.js';
 import { PeerMonitor, type Vitals } from './health/peer-monitor.js';
 import { Scrubber } from './health/scrubber.js';
-import { isHashPart } from './housekeeping/hash-exchange.js';
 import { Housekeeping } from './housekeeping/housekeeping.js';
 import { MemberClock, TICK, type TickListener } from './member-clock.js';
+import { MemberInbox } from './member-inbox.js';
+import { MemberTurns } from './member-turns.js';
 import { DEFAULT_SEGMENT_BYTES, KEYSPACES, type MemberEvents, type MemberOptions } from './options.js';
-import { CommitNotices } from './peers/commit-notices.js';
-import { PartKind, readAddress } from './peers/frames.js';
 import { peerDirectoryOf } from './peers/peer-directory.js';
 import { PeerLinks, type PeerTraffic } from './peers/peer-links.js';
 import { Shards } from './shards/shards.js';
@@ -68,13 +60,13 @@ export class StoreMember {
   readonly #states = new StoredStates();
   readonly #copyPace = new CopyPace();
   readonly #links: PeerLinks;
-  readonly #commitNotices: CommitNotices;
+  readonly #inbox: MemberInbox;
+  readonly #turns: MemberTurns;
   readonly #monitor: PeerMonitor;
   readonly #clock: MemberClock;
   readonly #coordinator: ClusterCoordinator;
   readonly #diskSpacePolicy: DiskSpacePolicy;
   readonly #readiness: Readiness;
-  #turnScheduled = false;
   #closed = false;
 
   /** Opens the data directory and the log, but listens on nothing yet. Throws StartError. */
@@ -100,15 +92,14 @@ export class StoreMember {
     };
     const links = new PeerLinks(runtime, peerDirectoryOf(membership, directory, own), {
       onFrame: (from) => this.#clock.heard(from),
-      onPart: (from, kind, reader, fresh) => this.#onPart(from, kind, reader, fresh),
-      onUp: (peer) => this.#onPeerUp(peer),
-      onLost: (peer) => this.#onPeerLost(peer),
+      onPart: (from, kind, reader, fresh) => this.#inbox.onPart(from, kind, reader, fresh),
+      onUp: (peer) => this.#inbox.onPeerUp(peer),
+      onLost: (peer) => this.#inbox.onPeerLost(peer),
       onApplicant: (applicant, answer) => this.#coordinator.onApplicant(applicant, answer),
       onNews: (news) => this.#coordinator.onNews(news),
       onRefused: (peer, reason, detail) => this.#coordinator.onRefused(peer, reason, detail),
     });
     this.#links = links;
-    this.#commitNotices = new CommitNotices(runtime.clock, links);
     this.scrubber = new Scrubber({ ...common, slices: this.slices, links, fail: (error) => this.fail(error) });
     const claimed = (): number => this.diskSpace.claimedBytes;
     this.wal = directory.opening(() => openLog(runtime, directory, options.segmentBytes, this.#onSynced, this.scrubber, claimed));
@@ -131,7 +122,7 @@ export class StoreMember {
       levelOf: (node) => (node === self.nodeId ? level : monitor.levelOf(node)),
       member: this,
       ownTime: () => this.#clock.own,
-      wake: () => this.#scheduleTurn(),
+      wake: () => this.#turns.schedule(),
       startGroups: (branch) => this.#startGroups(branch),
       configurationStored: () => this.shards.onConfigurationStored(),
       failed: (error) => events.failed(error),
@@ -144,7 +135,7 @@ export class StoreMember {
       ...{ groups, membership, reconfiguration, links, monitor, diskSpace },
       shared: this.#sharedByGroups(),
       advance: () => this.#clock.advance(),
-      scheduleTurn: () => this.#scheduleTurn(),
+      scheduleTurn: () => this.#turns.schedule(),
       fail: (error) => this.fail(error),
     });
     this.housekeeping = new Housekeeping({
@@ -160,103 +151,14 @@ export class StoreMember {
       ...common,
       self,
       passedInitialCheck: () => this.housekeeping.passedInitialCheck && this.forks.whyUnserved() === undefined,
-      wake: () => this.#scheduleTurn(),
+      wake: () => this.#turns.schedule(),
       ready: () => events.ready(),
     });
-  }
-
-  // 1. Receive
-
-  #onPart(from: NodeId, kind: number, reader: ByteReader, fresh: boolean): void {
-    if (this.#closed || this.#coordinator.onPart(from, kind, reader, fresh)) return;
-    if (kind === PartKind.pulse) return this.#onPulse(from, reader);
-    if (kind === PartKind.relay) return this.shards.relay.onPart(from, reader, fresh);
-    if (kind === PartKind.quiet) return this.shards.sleep.onList(from, reader, fresh);
-    const { group: id, branch, epoch } = readAddress(reader);
-    const group = this.#groups.at(id);
-    if (group === undefined || group.log.identity.branch !== branch) return;
-    if (!isHashPart(kind)) group.onPart(from, kind, epoch, reader, fresh);
-    else if (fresh) this.housekeeping.onPart(from, kind, group, reader);
-  }
-
-  #onPulse(from: NodeId, reader: ByteReader): void {
-    const now = this.runtime.clock.now();
-    this.#monitor.onPulse(from, reader, now);
-    if (this.#groups.onlyFollows(from) && this.#monitor.keepPace(now)) this.#scheduleTurn();
-  }
-
-  #scheduleTurn(): void {
-    if (this.#turnScheduled || this.#closed) return;
-    this.#turnScheduled = true;
-    this.runtime.clock.soon(this.#scheduledTurn);
-  }
-
-  /** After a stall the turn lets pending input in first, because the known leader and its link may be long gone. */
-  readonly #scheduledTurn = (): void => {
-    if (this.#clock.takeStop()) {
-      this.runtime.clock.soon(this.#scheduledTurn);
-      return;
-    }
-    this.#turnScheduled = false;
-    if (this.#monitor.owesPacedPulse) return this.#tick();
-    this.#clock.advance();
-    this.#turn();
-  };
-
-  #turn(): void {
-    if (this.#closed) return;
-    // An idle member has at most a pulse to send.
-    if (!this.#groups.hasWork() && this.isReady) return this.#links.flush();
-
-    // 2. Replicate. A group that gets new input during this turn waits for the next one.
-    const batch: { group: Group; storing: Storing }[] = [];
-    const begun: { group: Group; turn: BegunTurn }[] = [];
-    for (const group of this.#groups.takeWoken()) {
-      const turn = group.beginTurn();
-      begun.push({ group, turn });
-      if (turn.storing !== undefined) batch.push({ group, storing: turn.storing });
-    }
-
-    // 3. Persist. The disk gets its work before the frames leave, because it takes longest.
-    if (batch.length > 0) this.#persist(batch);
-    for (const { group, turn } of begun) if (turn.effects.begin !== undefined) this.#persistEpoch(group, turn.effects.begin);
-    this.#applyAndReply(begun);
-    for (const { group } of begun) this.#groups.shards.noteDeadline(group);
-    if (begun.length > 0 && !this.#closed) this.#clock.sleepNoLonger();
-    if (!this.isReady) this.#readiness.check();
-  }
-
-  // 4. Apply and 5. reply, while the disk and the peers work. Only a lone write is answered before the frames leave.
-  #applyAndReply(begun: readonly { readonly group: Group; readonly turn: BegunTurn }[]): void {
-    const lone = begun.length === 1 && begun[0]!.group.decidesLoneWrite(begun[0]!.turn) ? begun[0]!.group : undefined;
-    if (lone === undefined) this.#links.flush();
-    for (const { group, turn } of begun) if (!this.#closed) group.finishTurn(turn);
-    if (lone?.waitingWrites === 0 && !this.#closed) this.#commitNotices.defer();
-    else this.#links.flush();
-  }
-
-  /** The turn after the sync sends the acknowledgements, and applies the entries that this copy has decided. */
-  #persist(batch: readonly { readonly group: Group; readonly storing: Storing }[]): void {
-    for (const { group } of batch) this.#groups.shards.onStoring(group);
-    this.wal.append(batch.length === 1 ? batch[0]!.storing.appends : batch.flatMap(({ storing }) => storing.appends), () => {
-      this.#clock.advance();
-      for (const { group, storing } of batch) {
-        this.#groups.shards.onStored(group);
-        if (this.#groups.wake(group)) group.onStored(storing);
-      }
-      this.#diskSpacePolicy.tick(this.runtime.clock.now());
-      this.#turn();
-    });
-  }
-
-  /** Records the beginning of an epoch, after everything that was handed to the log before. */
-  #persistEpoch(group: Group, begin: BeginEffect): void {
-    const { branch } = group.log.identity;
-    this.wal.beginEpoch({ group: group.id, branch, epoch: begin.stage.epoch }, begin.index, () => {
-      this.#clock.advance();
-      if (this.#groups.wake(group)) group.onBegun(begin);
-      this.#turn();
-    });
+    const { wal, shards, housekeeping } = this;
+    const shared = { ...common, monitor, clock: this.#clock };
+    const afterTurn = { diskSpacePolicy: this.#diskSpacePolicy, readiness: this.#readiness };
+    this.#turns = new MemberTurns({ ...shared, ...afterTurn, links, wal, tick: () => this.#tick() });
+    this.#inbox = new MemberInbox({ ...shared, shards, housekeeping, coordinator: this.#coordinator, turns: this.#turns });
   }
 
   readonly #onSynced = (took: Millis): void => {
@@ -264,8 +166,6 @@ export class StoreMember {
     this.#groups.onSynced();
     this.options.meters?.logSync(took);
   };
-
-  // Time and links also cause turns.
 
   #tick(): void {
     if (this.#closed) return;
@@ -288,25 +188,10 @@ export class StoreMember {
       this.housekeeping.tick(now);
       this.#coordinator.tick(own);
     }
-    if (this.#clock.stoodStill) this.#scheduleTurn();
-    else this.#turn();
+    if (this.#clock.stoodStill) this.#turns.schedule();
+    else this.#turns.take();
     for (const listener of this.tickListeners) listener.tick(now);
     if (!this.#closed) this.#clock.sleep(now);
-  }
-
-  #onPeerUp(peer: NodeId): void {
-    this.#clock.advance();
-    this.#monitor.onUp(peer, this.runtime.clock.now());
-    this.#coordinator.onPeerUp(peer);
-    this.shards.onPeerUp(peer);
-    for (const group of this.#groups) group.onPeerUp(peer);
-  }
-
-  #onPeerLost(peer: NodeId): void {
-    this.#clock.advance();
-    this.#monitor.onLost(peer);
-    for (const group of this.#groups) group.onPeerLost(peer);
-    this.shards.relay.onPeerLost(peer);
   }
 
   // Start and end
@@ -351,9 +236,9 @@ export class StoreMember {
     this.shards.follow();
     this.#states.close();
     if (this.#closed) return;
-    for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#onPeerUp(nodeId);
+    for (const { nodeId } of this.cluster.members) if (this.#links.isUp(nodeId)) this.#inbox.onPeerUp(nodeId);
     this.#readiness.begin();
-    this.#scheduleTurn();
+    this.#turns.schedule();
   }
 
   #sharedByGroups(): SharedByGroups {
@@ -380,7 +265,7 @@ export class StoreMember {
       origin: Number.parseInt(this.bootId.slice(0, 8), 16),
       wake: () => {
         this.#groups.wakeCore(id);
-        this.#scheduleTurn();
+        this.#turns.schedule();
       },
       epochChanged: () => this.#coordinator.onEpochChanged(),
       configurationChanged: (configuration) => this.#coordinator.onConfiguration(configuration),
@@ -395,9 +280,9 @@ export class StoreMember {
   /** Anything that is not durable may be lost, as in a crash. Waiting clients are told. */
   close(): void {
     this.#closed = true;
+    this.#turns.close();
     this.#clock.close();
     for (const listener of this.tickListeners) listener.close();
-    this.#commitNotices.close();
     this.shards.close();
     for (const group of this.#groups.core) group.close();
     this.#states.close();

@@ -54,10 +54,10 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     'A late message for a shard makes its member open an empty replica.',
     REPLICA_IDS,
     {
-      file: 'packages/store/src/member.ts',
-      find: 'const group = this.#groups.at(id);',
-      replace: `const group = this.#groups.at(id);
-    if (group === undefined) this.shards.replicas.openFor(this.shards.table, id, branch);`,
+      file: 'packages/store/src/member-inbox.ts',
+      find: 'const group = groups.at(id);',
+      replace: `const group = groups.at(id);
+    if (group === undefined) shards.replicas.openFor(shards.table, id, branch);`,
     },
     {
       file: `${SHARDS}/replicas.ts`,

@@ -292,7 +292,7 @@ export class ClusterCoordinator {
   onEpochChanged(): void {
     const { configuration } = this.#host.membership;
     if (configuration === undefined) return;
-    for (const group of this.#host.groups.core) group.setMembers(metMembers(configuration));
+    for (const group of this.#host.groups.core) group.epochs.setMembers(metMembers(configuration));
     this.reconfiguration.onChange();
   }
 

@@ -155,8 +155,8 @@ export class Reconfiguration {
     const [next, voters] = [(group.status.epoch + 1) as Epoch, voterIds(members).toSorted()];
     const preferred = this.#preferred(voters, group);
     const stage = { epoch: next, protocol, voters, plan: `again ${next}`, learners: [], preferred };
-    group.prepare(stage);
-    group.stop(stage);
+    group.epochs.prepare(stage);
+    group.epochs.stop(stage);
     return true;
   }
 
@@ -196,7 +196,7 @@ export class Reconfiguration {
     this.#proven.clear();
     for (const keyspace of ORDER) {
       const group = this.#host.group(keyspace);
-      if (group?.status.preflight !== undefined) group.cancelPrepare();
+      if (group?.status.preflight !== undefined) group.epochs.cancelPrepare();
     }
   }
 
@@ -204,8 +204,8 @@ export class Reconfiguration {
   #move(configuration: Configuration, plan: Plan, group: Group, turn: boolean): void {
     if (group.status.role !== 'leader' || group.status.epoch !== configuration.epoch) return;
     const stage = this.#nextEpoch(configuration, plan, group);
-    group.prepare(stage);
-    if (turn) group.stop(stage);
+    group.epochs.prepare(stage);
+    if (turn) group.epochs.stop(stage);
   }
 
   /** A plan only moves forward: from catching up to stopping, and from there to its end. */

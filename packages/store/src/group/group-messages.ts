@@ -1,13 +1,10 @@
-// Writes a group's messages into the frames that leave at the end of a turn, and reads the requests of its peers.
-import { type ByteReader, type ByteWriter, MalformedBytesError } from '@reknit/base';
+// Writes a group's messages into the frames that leave at the end of a turn.
+import type { ByteWriter } from '@reknit/base';
 import type { Epoch, NodeId, Outbound, Protocol } from '@reknit/consensus';
 import type { LogIdentity } from '@reknit/wal';
 import type { CopyChannel } from '../peers/copy-link.js';
 import { beginPart, endPart, PartKind, writeAddress } from '../peers/frames.js';
-import { checkEnvelope } from './envelope.js';
 import type { GroupHost } from './group-host.js';
-import type { GroupLeases } from './leases/leases.js';
-import type { Writes } from './writes.js';
 
 /** A link of 100 Mbit/s sends this much in about a tenth of a second. */
 const FORWARD_BEHIND_MAX = 1024 * 1024;
@@ -74,42 +71,4 @@ export class GroupSender {
     write(writer);
     endPart(writer, lengthAt);
   }
-}
-
-interface Request {
-  readonly from: NodeId;
-  readonly kind: number;
-  readonly epoch: number;
-  readonly reader: ByteReader;
-}
-
-/** Handles a request or an answer from a peer in the same epoch. */
-export function takeRequest(writes: Writes, leases: GroupLeases, { from, kind, epoch, reader }: Request): void {
-  switch (kind) {
-    case PartKind.forward:
-      return writes.addForeign(from, readPayloads(reader));
-    case PartKind.refused:
-      return writes.onRefused(from, readSequences(reader));
-    case PartKind.leaseQuestions:
-      return leases.onAsked(from, reader);
-    case PartKind.leaseAnswers:
-      return leases.onAnswers(from, reader);
-    case PartKind.leaseAges:
-      return leases.onAges(from, epoch, reader);
-    default:
-      throw new MalformedBytesError(`a part of unknown kind ${kind}`);
-  }
-}
-
-/** Returns views of the frame. They are checked here, so that a peer of another version only loses its session. */
-function readPayloads(reader: ByteReader): readonly Uint8Array[] {
-  return Array.from({ length: reader.u32() }, () => {
-    const payload = reader.bytesView();
-    checkEnvelope(payload);
-    return payload;
-  });
-}
-
-function readSequences(reader: ByteReader): readonly number[] {
-  return Array.from({ length: reader.u32() }, () => reader.u64());
 }

@@ -1,13 +1,11 @@
 // One replicated group (a keyspace) on this member. It feeds the protocol's replica and carries out the replica's effects in order.
-// It does nothing by itself: the member gives it turns. The sections below follow the pipeline that member.ts describes.
+// It does nothing by itself: the member gives it turns. The sections below follow the pipeline that member-turns.ts describes.
 
 import { assert, type ByteReader, type Millis, mayWrite } from '@reknit/base';
 import {
   type BeginEffect,
   type ConfigurationEpoch,
-  decodeControl,
   type EngineMessage,
-  type Epoch,
   encodeControl,
   type Index,
   type NodeId,
@@ -15,7 +13,6 @@ import {
   type ReconfigurableInput,
   type ReconfigurableReplica,
   type ReconfigurableStatus,
-  type StopOutcome,
 } from '@reknit/consensus';
 import { type KeySpace, WatchHub } from '@reknit/mvcc';
 import type { GroupId, LogIdentity, WalGroupLog } from '@reknit/wal';
@@ -30,17 +27,19 @@ import { PartKind } from '../peers/frames.js';
 import { AlarmRaiser } from './alarm-raiser.js';
 import { Alarms } from './alarms.js';
 import type { CompactionHashes } from './compaction-hashes.js';
-import { createReplica, recordPrepared } from './create-replica.js';
+import { createReplica } from './create-replica.js';
 import { Operation, operationOf } from './envelope.js';
+import { EpochOrders } from './epoch-orders.js';
 import type { BegunTurn, GroupHost, GroupOptions, Storing } from './group-host.js';
-import { GroupSender, takeRequest } from './group-messages.js';
+import { GroupInbox } from './group-inbox.js';
+import { GroupSender } from './group-messages.js';
 import { LeaderMonitor } from './leader-monitor.js';
 import { logLeadership, transferTarget } from './leadership.js';
 import type { GroupLeases } from './leases/leases.js';
 import { LogWriter } from './log-writer.js';
 import { type Quota, quotaOf } from './quota.js';
 import { Reads, type ReadWaiter } from './reads.js';
-import { isTransfer, type Snapshots } from './snapshots.js';
+import type { Snapshots } from './snapshots.js';
 import type { DamageReports } from './state-damage.js';
 import { StateMachine } from './state-machine.js';
 import type { CompactionWaiter, StateSize } from './storage-maintenance.js';
@@ -65,10 +64,11 @@ export class Group implements Timed {
   readonly alarmRaiser: AlarmRaiser;
   readonly damage: DamageReports;
   readonly comparison: Comparison;
+  readonly epochs: EpochOrders;
   /** A request waits this long for its outcome: 5 s plus two election time-outs, as in etcd. */
   readonly requestTimeout: Millis;
   readonly #host: GroupHost;
-  readonly #storageName: string;
+  readonly #inbox: GroupInbox;
   readonly #replica: ReconfigurableReplica;
   readonly #sender: GroupSender;
   readonly #logWriter: LogWriter;
@@ -79,7 +79,6 @@ export class Group implements Timed {
   #status: ReconfigurableStatus;
   #leaderLostAt: Millis = Number.NEGATIVE_INFINITY;
   #leaderChanges = 0;
-  #met: readonly NodeId[] | undefined;
   #closed = false;
 
   constructor(host: GroupHost, options: GroupOptions) {
@@ -89,7 +88,6 @@ export class Group implements Timed {
     this.address = options.shard?.address ?? this.id;
     this.name = name;
     this.addedIn = options.shard?.addedIn?.epoch ?? 0;
-    this.#storageName = options.storageName;
     this.space = space;
     this.log = log;
     this.damage = host.damage;
@@ -134,6 +132,8 @@ export class Group implements Timed {
       writes: this.#writes,
     };
     this.#machine = new StateMachine(host, options, parts);
+    this.#inbox = new GroupInbox(host, { ...parts, snapshots: this.snapshots });
+    this.epochs = new EpochOrders(host, { storageName: options.storageName, replica, maintenance: this.#machine.maintenance });
   }
 
   // 1. Receive
@@ -155,26 +155,7 @@ export class Group implements Timed {
   }
 
   onPart(from: NodeId, kind: number, epoch: number, reader: ByteReader, fresh: boolean): void {
-    this.#host.wake();
-    if (kind === PartKind.history) return fresh ? this.comparison.onReport(from, reader) : undefined;
-    // Nobody repeats a forwarded write, and it says nothing about a history.
-    if (kind !== PartKind.forward && kind !== PartKind.refused && !this.comparison.hears(from)) return;
-    if (kind === PartKind.message) this.#onMessage(from, epoch as Epoch, reader);
-    else if (kind === PartKind.control) this.#replica.step({ kind: 'control', from, message: decodeControl(reader) });
-    // Snapshots belong to no epoch.
-    else if (fresh && isTransfer(kind)) this.snapshots.onPart(from, kind, reader, this.#host.ownTime());
-    // A request from another epoch is not answered. Its sender will learn of the change and ask again.
-    else if (fresh && epoch === this.#replica.epoch) takeRequest(this.#writes, this.leases, { from, kind, epoch, reader });
-  }
-
-  #onMessage(from: NodeId, epoch: Epoch, reader: ByteReader): void {
-    this.leases.onProtocolMessage(from);
-    const protocol = this.#replica.protocolOf(epoch);
-    if (protocol !== undefined && this.comparison.hasEnded(epoch)) return;
-    // The last space in the log is kept for votes. Until there is more, messages with entries are dropped as on a bad link.
-    if (!this.#host.diskSpace.takes(reader.remaining)) return;
-    if (protocol !== undefined) this.#replica.step({ kind: 'message', from, epoch, message: protocol.decode(reader) });
-    else this.#replica.step({ kind: 'foreign', from, epoch, bytes: new Uint8Array(reader.rawView(reader.remaining)) });
+    this.#inbox.onPart(from, kind, epoch, reader, fresh);
   }
 
   // 2. Replicate
@@ -211,7 +192,9 @@ export class Group implements Timed {
   }
 
   /** A batch of any group is durable, which shows that the disk works. */
-  readonly onSynced = (): void => this.#replica.step({ kind: 'disk-answers' });
+  onSynced(): void {
+    this.#replica.step({ kind: 'disk-answers' });
+  }
 
   // 4. Apply and 5. reply
 
@@ -229,7 +212,7 @@ export class Group implements Timed {
 
   /** The second half of a turn applies the decided entries, which answers their writes, and then releases the reads. */
   finishTurn({ effects }: BegunTurn): void {
-    if (effects.prepare !== undefined) this.#onPrepare(effects.prepare);
+    if (effects.prepare !== undefined) this.epochs.onPrepare(effects.prepare);
     // Watchers that are behind go first, or new events would use up the space in their streams.
     if (this.watches.catchUp() === 'more') this.#host.wake();
     if (this.#machine.apply(effects.commit) === 'halted') return;
@@ -248,7 +231,7 @@ export class Group implements Timed {
     this.leases.observe(now);
     if (now.ready && !before.ready) options.observer?.serves(this.name, now.round, now.commit, now.epoch);
     const sameEpoch = before.epoch === now.epoch;
-    if (!sameEpoch && this.#met !== undefined) this.setMembers(this.#met);
+    if (!sameEpoch) this.epochs.onEpochBegun();
     if (sameEpoch && before.leader === now.leader && before.round === now.round) return;
     if (now.role !== 'leader') this.#quota?.onLeadershipLost();
     if (now.leader !== undefined && now.leader !== before.leader) this.#leaderChanges++;
@@ -278,8 +261,13 @@ export class Group implements Timed {
     this.#machine.maintenance.tick(now);
   }
 
-  readonly isQuiet = (): boolean => this.#replica.isQuiet();
-  readonly vouch = (at: Millis): void => this.#replica.vouch(at);
+  isQuiet(): boolean {
+    return this.#replica.isQuiet();
+  }
+
+  vouch(at: Millis): void {
+    this.#replica.vouch(at);
+  }
 
   /** Tells whether the group needs no tick for that long, apart from heartbeats, unless it gets input. */
   isIdleFor(span: Millis): boolean {
@@ -291,7 +279,9 @@ export class Group implements Timed {
     return this.#quota?.hasRoom ?? true;
   }
 
-  readonly advance = (own: Millis): void => this.#replica.advance(own);
+  advance(own: Millis): void {
+    this.#replica.advance(own);
+  }
 
   hasWork(): boolean {
     if (this.#writes.hasWork() || this.#reads.hasWork() || this.leases.hasWork() || this.#machine.midEntry) return true;
@@ -310,7 +300,7 @@ export class Group implements Timed {
     this.leases.expire(own);
   }
 
-  // Peers, leadership and reconfiguration
+  // Peers and leadership
 
   onPeerUp(peer: NodeId): void {
     this.#step({ kind: 'peer-connected', peer });
@@ -349,40 +339,6 @@ export class Group implements Timed {
     if (successor === undefined) return;
     this.#host.runtime.log.log('warn', 'this member is too slow to lead', { keyspace: this.name, successor });
     this.transfer(successor);
-  }
-
-  /** Names the members that have connected at least once. Those without a vote are learners, in this epoch and the next ones. */
-  setMembers(met: readonly NodeId[]): void {
-    this.#met = met;
-    this.setLearners(this.#replica.epoch, met);
-  }
-
-  /** Names the learners of one epoch. Nothing happens in any other. */
-  setLearners(epoch: number, members: readonly NodeId[]): void {
-    if (epoch !== this.#replica.epoch) return;
-    const { role, stage } = this.#replica.status();
-    const learners = members.filter((id) => !stage.voters.includes(id));
-    if (role === 'leader' && learners.some((id) => !stage.learners.includes(id))) this.#machine.maintenance.preferSnapshot();
-    this.#step({ kind: 'learners', learners });
-  }
-
-  /** A leader starts the pre-flight of that epoch. It repeats, and the status shows its result. */
-  prepare(stage: ConfigurationEpoch): void {
-    this.#host.wake();
-    this.#replica.prepare(stage);
-  }
-
-  readonly cancelPrepare = (): void => this.#replica.cancelPrepare();
-
-  /** A leader proposes the stop-sign that makes that epoch the next one. */
-  stop(stage: ConfigurationEpoch): StopOutcome {
-    this.#host.wake();
-    return this.#replica.stop(stage);
-  }
-
-  #onPrepare(stage: ConfigurationEpoch): void {
-    const refusal = recordPrepared(this.#host.directory, this.#storageName, stage);
-    this.#step({ kind: 'prepared', plan: stage.plan, refusal });
   }
 
   #step(input: ReconfigurableInput): void {
@@ -460,10 +416,14 @@ export class Group implements Timed {
     return { failedWrites: this.#writes.failures, failedReads: failed, slowBarriers: slow };
   }
 
-  readonly compactPhysically = (waiter: CompactionWaiter): void => this.#machine.maintenance.startCompaction(waiter);
+  compactPhysically(waiter: CompactionWaiter): void {
+    this.#machine.maintenance.startCompaction(waiter);
+  }
 
   /** Moves the log's base past an applied entry that was found damaged. */
-  readonly dropLogThrough = (index: number): void => this.#machine.maintenance.dropLogThrough(index);
+  dropLogThrough(index: number): void {
+    this.#machine.maintenance.dropLogThrough(index);
+  }
 
   /** Flushes at once, if there is anything that may be flushed now. */
   flush(): void {
@@ -476,7 +436,9 @@ export class Group implements Timed {
   }
 
   /** Returns false while the state is being changed. Otherwise call `close` at once, which then leaves the state open. */
-  readonly releaseState = (): boolean => this.#machine.releaseState();
+  releaseState(): boolean {
+    return this.#machine.releaseState();
+  }
 
   close(): void {
     this.#closed = true;

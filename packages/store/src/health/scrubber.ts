@@ -234,12 +234,13 @@ export class Scrubber implements FoundInLog, DamageReports {
     return 'done';
   }
 
-  #dropDamagedEntries({ name, log, space, dropLogThrough }: Group): void {
+  #dropDamagedEntries(group: Group): void {
+    const { name, log, space } = group;
     const { damaged } = log;
     if (damaged.length === 0) return;
     this.noteInLog(describeDamage(name, damaged));
     const worst = damaged.findLast((index) => index <= space.applied.index);
-    if (worst !== undefined) dropLogThrough(worst);
+    if (worst !== undefined) group.dropLogThrough(worst);
   }
 
   /**

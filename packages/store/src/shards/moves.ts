@@ -150,10 +150,10 @@ export class ShardDriver {
     if (target !== undefined && move.opened !== true) return;
     if (group.status.role !== 'leader' || this.awaitsCopy(shard)) return;
     if (target !== undefined && move.cancelled !== true && !group.status.stage.learners.includes(target))
-      group.setLearners(shard.epoch, [target]);
+      group.epochs.setLearners(shard.epoch, [target]);
     const stage = this.#nextEpoch(shard, move);
-    group.prepare(stage);
-    if (move.cancelled === true || target === undefined || this.#hasCaughtUp(target, stage)) group.stop(stage);
+    group.epochs.prepare(stage);
+    if (move.cancelled === true || target === undefined || this.#hasCaughtUp(target, stage)) group.epochs.stop(stage);
   }
 
   /** The pre-flight asks only for a majority, which the old voters alone may give. */

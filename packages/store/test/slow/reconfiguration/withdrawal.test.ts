@@ -36,7 +36,7 @@ const promote = (asked: TestMember, learner: TestMember): void =>
 function lostAtTheLastMoment(size: number): { cluster: TestCluster; voters: readonly TestMember[] } {
   const { cluster, learner } = withLearner(size);
   const voters = cluster.others(learner);
-  for (const { member } of voters) Object.assign(member.group('default')!, { stop: () => undefined });
+  for (const { member } of voters) Object.assign(member.group('default')!.epochs, { stop: () => undefined });
   promote(cluster.leader('_system'), learner);
   cluster.until(() => voters.some((member) => planAt(member)?.phase === 'stopping'), 'it is stopping');
   for (const { machine } of cluster.members) machine.crash();
@@ -80,9 +80,10 @@ describe('a plan that is stopping', () => {
 /** A leader that finds the next stage not ready yet. */
 function holdStopSigns({ member }: TestMember, isHeld: () => boolean): void {
   const group = member.group('default')!;
-  const { stop } = group;
+  const { epochs } = group;
+  const stop = epochs.stop.bind(epochs);
   const held = { accepted: false, reason: 'not-prepared', leader: undefined } as const;
-  Object.assign(group, { stop: (stage: ConfigurationEpoch) => (isHeld() ? held : stop.call(group, stage)) });
+  Object.assign(epochs, { stop: (stage: ConfigurationEpoch) => (isHeld() ? held : stop(stage)) });
 }
 
 describeOverProtocols('a plan that is taken back while its stop-signs are on their way', () => {
