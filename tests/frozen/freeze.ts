@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { buildRelease, launcherIn } from '../support/released-version.ts';
 import { RELEASES } from '../support/releases.ts';
 import { Sandbox } from './sandbox.ts';
-import { dataFile, type FrozenSet, pack, SETS } from './sets.ts';
+import { dataFile, type FrozenSet, isInStateFiles, pack, SETS } from './sets.ts';
 
 /** What would tell the machine on which a set was made. */
 const PRIVATE = [fileURLToPath(new URL('../..', import.meta.url)), `${tmpdir()}/reknit-frozen`, `@${hostname()}`];
@@ -20,12 +20,18 @@ function format(value: unknown, indent: string = ''): string {
   return `{${block(Object.entries(value!).map(([name, each]) => `${JSON.stringify(name)}: ${format(each, inner)}`))}}`;
 }
 
-async function freeze({ name, creator, writer }: FrozenSet): Promise<void> {
+async function freeze({ name, shape, creator, writer }: FrozenSet): Promise<void> {
   using sandbox = new Sandbox();
   const folderOf = (version: string): string => `reknit-${version.replace(' ', '-')}`;
   for (const version of new Set([creator, writer])) sandbox.install(buildRelease(RELEASES[version]), folderOf(version));
   const launchers = [creator, writer].map((version) => launcherIn(`/srv/${folderOf(version)}`));
-  const content = await sandbox.run('write.ts', name, ...launchers);
+  const program = shape === 'machine' || shape === 'fleet' ? 'write.ts' : `write-${shape}.ts`;
+  const content = await sandbox.run(program, name, ...launchers);
+  const [lastWrite] = /(?<=shop\/name = )written last-\w/.exec(content) ?? [];
+  assert.ok(
+    lastWrite === undefined || !isInStateFiles(sandbox.project, lastWrite),
+    `${name} was flushed as it crashed; try again`,
+  );
   const archive = pack(sandbox.project, name);
   const leaks = PRIVATE.filter((text) => archive.includes(text) || content.includes(text));
   if (leaks.length > 0) rmSync(dataFile(`${name}.tar.zst`));

@@ -1,51 +1,57 @@
 // The test of one frozen set.
-import { existsSync, readFileSync } from 'node:fs';
 import { newestLevel } from '@reknit/base';
+import type { Incident, RoleRecord } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { LAUNCHER } from '../support/reknit-command.js';
 import type { Content } from './inside/content.js';
 import type { Findings } from './inside/open.js';
 import { Sandbox } from './sandbox.js';
-import { dataFile, type FrozenSet, isInStateFiles, stateFilesIn, unpack } from './sets.js';
+import { type FrozenSet, isInStateFiles, recordedIn, stateFilesIn, unpack } from './sets.js';
+
+/** The new agents have continued the record. Had they not read it, they would have begun another. */
+export function expectUnbroken(roles: readonly RoleRecord[]): void {
+  expect(roles.map(({ version }) => version)).toEqual(roles.map((_, at) => at + 1));
+  const epochs = roles.map(({ epoch }) => epoch);
+  expect(epochs).toEqual(epochs.toSorted((left, right) => left - right));
+  expect(new Set(roles.flatMap(({ dataset }) => dataset ?? [])).size).toBe(1);
+}
+
+/** A newer version may add fields to an incident, and goes on with one that is open. */
+function expectKept(recorded: Incident, found: Incident | undefined): void {
+  const { id, subject, cause, history } = recorded;
+  if (recorded.phase.kind === 'resolved') expect(found).toMatchObject(recorded);
+  else expect({ ...found, history: found?.history.slice(0, history.length) }).toMatchObject({ id, subject, cause, history });
+}
+
+/** The auditor came just before the restored moment, and users reach a backup only with its next snapshot. */
+const isSettled = (line: string): boolean => !line.includes('audit');
 
 export function testOpening(sets: readonly FrozenSet[]): void {
-  test.for(sets.map(({ name }) => name).filter((name) => existsSync(dataFile(`${name}.json`))))(
-    '%s opens whole after its crash, and its backups restore',
-    async (name) => {
-      const { backup, incidents, history, ...recorded }: Content = JSON.parse(readFileSync(dataFile(`${name}.json`), 'utf8'));
+  for (const { name, level } of sets)
+    test(`${name} opens whole after its crash, and its backups restore`, async () => {
+      const { backup, incidents, ...recorded } = recordedIn<Content>(name);
       using sandbox = new Sandbox();
       unpack(name, sandbox.project);
       const [lastWrite] = /written last-\w/.exec(recorded.groups.default!.keys.join())!;
       expect(stateFilesIn(sandbox.project)).not.toEqual([]);
       expect(isInStateFiles(sandbox.project, lastWrite), 'the last writes are only in the log').toBe(false);
 
-      const { opened, level, greetings, restored }: Findings = JSON.parse(await sandbox.run('open.ts', name, LAUNCHER));
+      const { opened, restored, ...found }: Findings = JSON.parse(await sandbox.run('open.ts', name, LAUNCHER));
 
-      // A newer version may add fields to a record.
       expect(opened).toMatchObject(recorded);
-      for (const [host, entries] of Object.entries(history ?? {})) expect(opened.history?.[host], host).toMatchObject(entries);
-      for (const incident of incidents) {
-        const found = opened.incidents.find(({ id }) => id === incident.id);
-        if (incident.phase.kind === 'resolved') expect(found).toMatchObject(incident);
-        else {
-          // The new agent goes on with an open incident.
-          const { id, subject, cause, history: phases } = incident;
-          expect({ ...found, history: found?.history.slice(0, phases.length) }).toMatchObject({
-            id,
-            subject,
-            cause,
-            history: phases,
-          });
-        }
-      }
-      expect(level).toBe(newestLevel());
-      expect(greetings).toEqual(history === undefined ? ['second'] : ['second', 'first']);
+      for (const incident of incidents)
+        expectKept(
+          incident,
+          opened.incidents.find(({ id }) => id === incident.id),
+        );
+      if (recorded.notes !== undefined) expectUnbroken(found.roles!);
+      expect(found.level).toBe(newestLevel());
+      expect(found.greetings).toEqual(recorded.history === undefined ? ['second'] : ['second', 'first']);
 
       expect(restored.groups).toEqual(backup?.groups);
-      expect(restored.users).toEqual(recorded.users);
+      expect(restored.users?.filter(isSettled)).toEqual(recorded.users?.filter(isSettled));
       const { default: _, ...shards } = backup?.groups ?? {};
       expect(restored.keyspace ?? []).toEqual(Object.values(shards));
-      expect(restored.notes).toEqual(sets.find((set) => set.name === name)!.level >= 6 ? recorded.notes : undefined);
-    },
-  );
+      expect(restored.notes).toEqual(level >= 6 ? recorded.notes : undefined);
+    });
 }

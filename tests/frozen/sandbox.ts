@@ -51,8 +51,10 @@ export class Sandbox implements Disposable {
     const namespaces = ['--mount', '--net', '--uts', '--ipc', '--pid', '--mount-proc', '--kill-child'];
     const path = fileURLToPath(new URL(`inside/${program}`, import.meta.url));
     const env = { PATH: '/srv/bin:/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/srv/home', TMPDIR: '/srv/tmp', USER: 'root' };
-    const child = spawn('unshare', [...namespaces, 'bash', '-c', script, 'init', path, ...words], {
+    // The sandbox ends with the test, also if that is killed.
+    const child = spawn('setpriv', ['--pdeathsig=KILL', 'unshare', ...namespaces, 'bash', '-c', script, 'init', path, ...words], {
       cwd: this.#root,
+      detached: true,
       env,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

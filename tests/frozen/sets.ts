@@ -8,8 +8,8 @@ import { levelOfRelease, RELEASES, type Version } from '../support/releases.ts';
 
 export interface FrozenSet {
   readonly name: string;
-  /** Three members on one machine, or three hosts with one member each. */
-  readonly shape: 'machine' | 'fleet';
+  /** README.md describes each. */
+  readonly shape: 'machine' | 'fleet' | 'postgres' | 'typed-values';
   /** The release that has created the data. It decides their level, and which features they use. */
   readonly creator: Version;
   /** The release that has written last. Nobody has finished the upgrade to it. */
@@ -30,9 +30,16 @@ export const FLEETS: readonly FrozenSet[] = VERSIONS.map((version) => setOf('fle
 export const UNFINISHED_FLEETS: readonly FrozenSet[] = (['early 0.1.0', '0.3.0', '0.6.0'] as const).map((creator) =>
   setOf('fleet', creator, '0.7.0'),
 );
-export const SETS: readonly FrozenSet[] = [...MACHINES, ...FLEETS, ...UNFINISHED_FLEETS];
+export const POSTGRES: readonly FrozenSet[] = VERSIONS.slice(VERSIONS.indexOf('0.2.0')).map((version) =>
+  setOf('postgres', version),
+);
+export const TYPED_VALUES: FrozenSet = setOf('typed-values', '0.6.0');
+export const SETS: readonly FrozenSet[] = [...MACHINES, ...FLEETS, ...UNFINISHED_FLEETS, ...POSTGRES, TYPED_VALUES];
 
 export const dataFile = (name: string): string => fileURLToPath(new URL(`data/${name}`, import.meta.url));
+
+/** What the release has answered before the set was frozen. */
+export const recordedIn = <Content>(name: string): Content => JSON.parse(readFileSync(dataFile(`${name}.json`), 'utf8'));
 
 const BYTES_MAX = 1024 ** 3;
 

@@ -1,7 +1,7 @@
 // Reads what a deployment holds. The release that writes a set and the version that opens it answer the same questions.
 import { createHash } from 'node:crypto';
 import type { Client } from '@reknit/client';
-import type { Incident } from '@reknit/recovery';
+import type { Incident, RoleRecord } from '@reknit/recovery';
 import { type Deployment, PASSWORD, PORTS } from './deployment.ts';
 
 export interface Keys {
@@ -151,4 +151,17 @@ export async function readRecords(deployment: Deployment): Promise<Records> {
     ...(has.history && { history }),
     ...(notes && { notes }),
   };
+}
+
+/** Every version of a database's record in the store, oldest first. */
+export async function readRoleRecords(deployment: Deployment, component: string): Promise<readonly RoleRecord[]> {
+  const [client, key] = [deployment.client('_system'), `reknit/roles/${component}/record`];
+  const [newest] = (await client.kv.range({ key })).kvs;
+  const records: RoleRecord[] = [];
+  await using watch = client.watch({ key, startRevision: 1 });
+  for await (const { revision, events } of watch) {
+    records.push(...events.map(({ kv }) => JSON.parse(Buffer.from(kv.value).toString())));
+    if (revision >= newest!.modRevision) break;
+  }
+  return records;
 }

@@ -13,6 +13,7 @@ export const PORTS = {
   web: 21_050,
   idle: 21_055,
   cache: 21_060,
+  db: 21_065,
   dashboard: 21_070,
   restored: 21_100,
 } as const;
@@ -63,8 +64,14 @@ export class Deployment {
     };
   }
 
-  get logs(): string {
-    return this.#ups.map(({ output }) => output).join('\n');
+  /** Prints the result of `work` as JSON, and exits without stopping anything. */
+  async report(work: () => Promise<object>): Promise<void> {
+    try {
+      process.stdout.write(JSON.stringify(await work()), () => process.exit());
+    } catch (error) {
+      console.error(error, ...this.#ups.map(({ output }) => output));
+      process.exit(1);
+    }
   }
 
   /** The `reknit up` of the first host. */
@@ -109,6 +116,11 @@ export class Deployment {
 
   async down(): Promise<void> {
     await Promise.all(this.#ups.map((up) => up.kill('SIGINT')));
+  }
+
+  /** The agents announce their version a moment after their start. */
+  async finishUpgrade(): Promise<void> {
+    await eventually(() => this.reknit('upgrade', 'finish'), 1200);
   }
 
   /** A login takes long, so a client stays open until the program exits. */

@@ -1,13 +1,24 @@
 // Starts this version on a frozen set, as after a reboot, and prints what it finds. Then it goes on working with the data.
 import { spawn } from 'node:child_process';
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { Running } from '@reknit/drill/rig';
-import { dataFile } from '../sets.ts';
-import { type Content, type Keys, readGroups, readKeys, readNewestKeys, readRecords, readUsers } from './content.ts';
+import type { RoleRecord } from '@reknit/recovery';
+import { recordedIn } from '../sets.ts';
+import {
+  type Content,
+  type Keys,
+  readGroups,
+  readKeys,
+  readNewestKeys,
+  readRecords,
+  readRoleRecords,
+  readUsers,
+} from './content.ts';
 import { Deployment, eventually, execute, PORTS } from './deployment.ts';
 
 export interface Findings {
   readonly opened: Content;
+  readonly roles?: readonly RoleRecord[];
   /** The level once the upgrade is finished. */
   readonly level: number;
   /** What the program answers after the start, and after a rollback to the first entry of the history. */
@@ -24,7 +35,7 @@ export interface Findings {
 const [name, launcher] = process.argv.slice(2) as [string, string];
 const deployment = new Deployment(name, launcher);
 const { has } = deployment;
-const recorded: Content = JSON.parse(readFileSync(dataFile(`${name}.json`), 'utf8'));
+const recorded: Content = recordedIn(name);
 
 /** The agents go on with the backups, so the restores read copies. */
 const UNTOUCHED = { store: '/srv/tmp/vault', cache: '/srv/tmp/cache-vault' };
@@ -42,8 +53,7 @@ async function writeAndCompare(): Promise<void> {
 }
 
 async function finishUpgrade(): Promise<number> {
-  // The agents announce their version a moment after their start.
-  await eventually(() => deployment.reknit('upgrade', 'finish'), 1200);
+  await deployment.finishUpgrade();
   return JSON.parse(await fetchText(PORTS.store, 'version')).reknit.level;
 }
 
@@ -76,15 +86,16 @@ async function restoreStore(): Promise<Findings['restored']> {
   };
 }
 
-async function main(): Promise<void> {
+await deployment.report(async (): Promise<Findings> => {
   if (has.backup) cpSync('vault', UNTOUCHED.store, { recursive: true });
   if (has.cacheBackup) cpSync('cache-vault', UNTOUCHED.cache, { recursive: true });
   deployment.needsLogin = has.users;
   await deployment.up();
   const opened = { groups: await readGroups(deployment, recorded.groups), ...(await readRecords(deployment)) };
   await writeAndCompare();
-  const findings: Findings = {
+  return {
     opened,
+    ...(has.cache && { roles: await readRoleRecords(deployment, 'cache') }),
     level: await finishUpgrade(),
     greetings: await greetings(),
     restored: {
@@ -93,10 +104,4 @@ async function main(): Promise<void> {
       ...(has.backup && (await restoreStore())),
     },
   };
-  process.stdout.write(JSON.stringify(findings), () => process.exit());
-}
-
-await main().catch((error) => {
-  console.error(error, deployment.logs);
-  process.exit(1);
 });

@@ -171,7 +171,7 @@ async function writeOnlyToLog(firstRevision: number): Promise<Content['groups']>
   throw new Error('the members have flushed each attempt');
 }
 
-async function main(): Promise<void> {
+await deployment.report(async (): Promise<Content> => {
   writeFileSync('web.mjs', WEB);
   for (const [file, text] of Object.entries({
     secret: 's'.repeat(32),
@@ -208,11 +208,5 @@ async function main(): Promise<void> {
   const records = await readRecords(deployment);
   const { reknit } = await (await fetch(`http://127.0.0.1:${PORTS.store}/version`)).json();
   assert.equal(reknit.level, set.level);
-  const content: Content = { ...records, ...(backup && { backup }), groups: await writeOnlyToLog(firstRevision) };
-  process.stdout.write(JSON.stringify(content), () => process.exit());
-}
-
-await main().catch((error) => {
-  console.error(error, deployment.logs);
-  process.exit(1);
+  return { ...records, ...(backup && { backup }), groups: await writeOnlyToLog(firstRevision) };
 });
