@@ -123,8 +123,13 @@ describe('roles', () => {
   test('an overloaded agent does not blame the server for its own slowness', async () => {
     const [a] = await redisInstances();
     await a.found();
-    using _ = slowEventLoop(300);
+    a.reopen();
+    using loop = slowEventLoop(100);
     expect(await a.observe()).toMatchObject({ role: 'primary' });
+    // An observation that takes many turns is too old to count when it ends.
+    const before = loop.turns;
+    await a.observe();
+    expect(loop.turns - before).toBeLessThanOrEqual(6);
   });
 
   test('a call that was cancelled changes nothing when the server answers later', async () => {

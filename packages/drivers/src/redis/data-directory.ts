@@ -54,12 +54,24 @@ const ifPresent = <Value>(reading: Promise<Value>): Promise<Value | undefined> =
 
 export class DataDirectory {
   readonly path: string;
+  #lastLabel: { readonly stamp: string; readonly label: Label | undefined } | undefined;
 
   constructor(path: string) {
     this.path = path;
   }
 
+  /** Each observation asks for it. A guarded read takes a dozen turns of the event loop, so it is repeated only for another file. */
   async label(): Promise<Label | undefined> {
+    const file = await ifPresent(stat(join(this.path, LABEL_FILE)));
+    if (file === undefined) return undefined;
+    const stamp = [file.dev, file.ino, file.size, file.ctimeMs].join();
+    if (this.#lastLabel?.stamp === stamp) return this.#lastLabel.label;
+    const label = await this.#readLabel();
+    this.#lastLabel = { stamp, label };
+    return label;
+  }
+
+  async #readLabel(): Promise<Label | undefined> {
     const text = await this.read(LABEL_FILE);
     if (text === undefined) return undefined;
     const label = readJson(LABEL, () => text);

@@ -16,9 +16,9 @@ export interface Changes {
 const TURN_MS: Millis = 25;
 
 /**
- * A call takes a turn of the event loop for each access to a file: an observation about 15, and the preparation of a start some
- * hundred. On an overloaded machine each turn is slow, which says nothing about the server or its disk. So only one stall that
- * lasts the whole limit counts in full.
+ * A call takes a turn of the event loop for each access to a file, and the preparation of a start takes about a hundred.
+ * On an overloaded machine each turn is slow, which says nothing about the server or its disk. So only one stall that lasts the
+ * whole limit counts in full.
  */
 function timeoutInTurns(limitMs: Millis, callback: () => void): Timer {
   let turn: Timer;
