@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type LocalCluster, startCluster } from '../../packages/cli/src/index.js';
-import { packAndInstall, ROOT, run, scratch } from '../scenarios/installed-package.js';
+import { installBuild, ROOT, run, scratch } from '../scenarios/installed-package.js';
 import { freePorts } from '../support/ports.js';
 
 const TOOLS = ['esbuild@0.28.2', 'next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1', 'vite@8.4.6', 'webpack@5.114.6'];
@@ -37,7 +37,7 @@ function write(path: string, text: string): void {
 }
 
 beforeAll(async () => {
-  await packAndInstall(join(scratch, 'clone'), project);
+  await installBuild(project);
   await run(project, 'npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', '--ignore-scripts', ...TOOLS);
   write('member.mjs', WITH_MEMBER);
   write('client.mjs', WITH_CLIENT);
