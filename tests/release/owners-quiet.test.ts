@@ -3,9 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Machine } from '../owners/machine.js';
 import { conditionsOf, incidentsOf, invocationsOf, SHOP } from '../owners/watched.js';
+import { searchSize } from '../support/search-size.js';
 
 const SOON = { timeout: 90_000, interval: 1000 };
-const WATCHED_MS = 10 * 60_000;
+/** The short time lets each periodic look of the agent happen twice. */
+const WATCHED_MINUTES = searchSize({ short: 2.5, long: 10 });
 const ALL = ['mariadb', 'nginx', 'postgresql', 'redis-server', 'shop-web', 'shop-worker'];
 const WELL = Object.fromEntries(ALL.map((name) => [name, 'ok']));
 
@@ -20,14 +22,14 @@ afterAll(() => machine.stop());
 const hasConditions = (expected: object): Promise<void> =>
   vi.waitFor(async () => expect(await conditionsOf(machine)).toMatchObject(expected), SOON);
 
-it('ten minutes on a healthy machine change no invocation, connect to no server and give no incident', {
-  timeout: 2 * WATCHED_MS,
+it(`${WATCHED_MINUTES} minutes on a healthy machine change no invocation, connect to no server and give no incident`, {
+  timeout: 1_200_000,
 }, async () => {
   const clients = (): Promise<string> =>
     machine.run('cat /var/log/nginx/access.log | wc -l; redis-cli info stats | grep -oP "total_connections_received:\\K\\d+"');
   const [before, [requests, connections]] = [await invocationsOf(machine), (await clients()).split('\n').map(Number)];
   await machine.run('reknit watch -d');
-  await sleep(WATCHED_MS);
+  await sleep(WATCHED_MINUTES * 60_000);
   expect(await conditionsOf(machine)).toEqual(WELL);
   expect(await incidentsOf(machine)).toEqual([]);
   expect(await invocationsOf(machine)).toEqual(before);

@@ -5,8 +5,10 @@ import type { OwnerKind } from '../../packages/drivers/src/owners/owner.js';
 import { Deployment, KINDS, SOON } from '../owners/deployment.js';
 import { Machine } from '../owners/machine.js';
 import { WORDS } from '../owners/remote-owner.js';
+import { searchSize } from '../support/search-size.js';
 
-const RACES = 50;
+/** Twenty races pair each fault with each aim. */
+const RACES = searchSize({ short: 20, long: 50 });
 /** More failures at once would count as having a common cause, and their repairs would be held back. */
 const LANES = 2;
 const FAULTS = [
