@@ -4,7 +4,7 @@ import { readlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt } from '@reknit/base';
 import { findProcesses, killQuietly, Namespace } from '@reknit/drill/rig';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { PATIENCE } from '../support/changing-fleet.js';
 import { OWN_REDIS } from '../support/redis-choices.js';
 import { LAUNCHER, Workbench } from '../support/reknit-command.js';
@@ -68,7 +68,9 @@ async function openFleet() {
       },
     },
   });
-  await Promise.all(HOSTS.map((host) => reknit(host, 'up', '-f', 'reknit.yaml', '--host', host).said(/Ctrl-C stops/)));
+  const ups = HOSTS.map((host) => reknit(host, 'up', '-f', 'reknit.yaml', '--host', host));
+  onTestFailed(() => console.error(ups.map(({ output }, at) => `${HOSTS[at]}:\n${output.slice(-4000)}`).join('\n')));
+  await Promise.all(ups.map((up) => up.said(/Ctrl-C stops/)));
   const conditions = async (host: string) => JSON.parse((await reknit(host, 'status', '--json').ended()).output).conditions;
   const untilHealthy = () =>
     expect.poll(async () => (await conditions('a')).filter(({ state }) => state !== 'ok'), PATIENCE).toEqual([]);
