@@ -9,7 +9,7 @@ export const CONDITIONS = {
     'its agent has not been heard for {age}; check the machine and the network, and that Reknit runs there with the same secret',
   'host.no-agent': 'no agent runs, so nothing is watched or repaired here; {advice}',
   'host.ok': 'its agent reports',
-  'host.no-report': 'its agent is heard, but has sent no report that this version can read',
+  'host.older-agent': 'its agent is heard, but has sent no report that this version can read',
   'host.start-again': 'start Reknit again as before',
   'host.stopped': 'it was stopped gracefully; start Reknit there again',
   'host.unheard':

@@ -8,7 +8,7 @@ export const CONDITIONS = {
   'host.lost': '已有 {age} 未收到 Agent 的消息；请检查机器和网络，并确认 Reknit 正以相同的密钥在那里运行',
   'host.no-agent': '没有 Agent 在运行，这里不会有监控和修复；{advice}',
   'host.ok': 'Agent 正常上报',
-  'host.no-report': '能收到其 Agent 的消息，但没有当前版本可读取的报告',
+  'host.older-agent': '能收到其 Agent 的消息，但没有当前版本可读取的报告',
   'host.start-again': '请按原来的方式重新启动 Reknit',
   'host.stopped': '已正常停止；请在该主机上重新启动 Reknit',
   'host.unheard': '尚未收到 Agent 的消息；请检查机器和网络，并确认 Reknit 正以相同的密钥在那里运行',

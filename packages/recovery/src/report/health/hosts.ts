@@ -29,7 +29,7 @@ function judgeHost(host: HostEvidence, { isStarting }: HealthEvidence): Omit<Jud
   const next = 'reknit status --local';
   if (problem !== undefined) return { state: 'down', reason: withCode(problem, 'host.down'), next: problem.next };
   if (isReporting(host)) return { state: 'ok', reason: say('host.ok') };
-  if (isFresh(host)) return { state: 'unknown', reason: say('host.no-report'), next, expected: true };
+  if (isFresh(host)) return { state: 'unknown', reason: say('host.older-agent'), next, expected: true };
   if (report?.isStopping === true && ageMs !== undefined)
     return { state: 'down', reason: say('host.stopped'), next, expected: true };
   if (host.hasLeft === true) return { state: 'down', reason: say('host.agent-stopped'), next, expected: true };
