@@ -47,7 +47,6 @@ import { openReplication } from './replication.js';
 import { ownRemoval } from './roster/roster-keeper.js';
 import { stopHost } from './stop-host.js';
 import { markStopping, pendingStop } from './stop-mark.js';
-import { readOlderCommand } from './succession.js';
 import { upstreamsOptionsOf } from './upstreams.js';
 
 export interface RunningAgent {
@@ -122,8 +121,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         const present = specification.declaration;
         await dashboard?.giveWayTo([...present.components, ...next.components]);
         const machine = { driver: processDriver(), processes: platform.processes, subjects: engine.status().subjects };
-        const olderCommand = () => readOlderCommand(config.dataDir, runtime.processes);
-        const obstacle = await findObstacle(next, preview, { present, olderCommand, ...machine });
+        const obstacle = await findObstacle(next, preview, { present, ...machine });
         return obstacle ?? (await ownPasswords.findObstacle(next.components, preview));
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),

@@ -89,5 +89,12 @@ export { type Roster, type RosterHost, removalOf } from './roster/roster.js';
 export { ownRemoval, rosterIn } from './roster/roster-keeper.js';
 export { runAgent } from './run-agent.js';
 export { isStopping, markStopping, type StopRequest, unmarkStopping } from './stop-mark.js';
-export { isSuccessionForUpgrade, noteOlderCommand, readVersion, successionEnvironment, versionOf } from './succession.js';
+export {
+  isSuccessionForUpgrade,
+  noteOlderCommand,
+  readOlderCommand,
+  readVersion,
+  successionEnvironment,
+  versionOf,
+} from './succession.js';
 export { watchdogEnvironment, watchdogSuccessor } from './watchdog.js';

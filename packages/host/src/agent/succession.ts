@@ -49,7 +49,7 @@ export function readVersion(dataDir: string, { pid, startTime }: ProcessIdentity
 }
 
 /** A `reknit up` in the foreground that has outlasted an upgrade. It replaces a dead agent by one that `knows` only this level. */
-export type OlderCommand = v.InferOutput<typeof OLDER_COMMAND>;
+type OlderCommand = v.InferOutput<typeof OLDER_COMMAND>;
 
 /** A failure is ignored, because the upgrade also warns of that command. */
 export function noteOlderCommand(dataDir: string, command: OlderCommand): void {

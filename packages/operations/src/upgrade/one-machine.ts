@@ -2,9 +2,11 @@
 // Each run looks at what runs, so it can be interrupted and repeated.
 
 import { hostname } from 'node:os';
+import { FLOOR_LEVEL } from '@reknit/base';
 import { subjectsOf } from '@reknit/drivers';
-import type { AgentStatus } from '@reknit/host/agent';
+import { type AgentStatus, readOlderCommand } from '@reknit/host/agent';
 import { isRunning } from '@reknit/recovery';
+import { createNodeProcesses } from '@reknit/runtime/node';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { type AgentProcess, readAgentProcess, requireOwner } from '../cluster/agent/agent-process.js';
 import { askAgent } from '../cluster/agent/agent-request.js';
@@ -45,6 +47,7 @@ export async function upgradeMachine(dataDir: string, options: UpgradeOptions): 
   const isOutdated = !isCurrent(dataDir, agent, release);
   if (isOutdated) {
     requireOwner(dataDir);
+    requireRecentCommand(dataDir);
     await requireFloorOfExternalAgents(clusterIn(dataDir));
     requireReplaceable(dataDir, agent);
     requireQuiet(dataDir, before);
@@ -68,6 +71,16 @@ export async function upgradeMachine(dataDir: string, options: UpgradeOptions): 
 const NOTHING: Rolled = { direction: 'forward', snapshot: null, changed: [], remaining: [] };
 
 const statusOf = (dataDir: string): Promise<AgentStatus> => askAgent(clusterIn(dataDir), undefined, (agent) => agent.status());
+
+/** A `reknit up` in the foreground may have outlasted the upgrade to 0.7.0. @throws OperationError */
+function requireRecentCommand(dataDir: string): void {
+  const older = readOlderCommand(dataDir, createNodeProcesses());
+  if (older === undefined || older.knows >= FLOOR_LEVEL) return;
+  throw new OperationError(
+    'nothing was changed, because the running  reknit up  is older than 0.7.0, and would replace a dead agent by its own version',
+    `end it with  kill -9 ${older.process.pid} , which leaves the programs running; then start the new  reknit up , and upgrade again`,
+  );
+}
 
 function inspect(dataDir: string): AgentProcess {
   const agent = readAgentProcess(dataDir);

@@ -1,7 +1,7 @@
 // Replaces the running agent of a directory by one of this installation, and leaves its programs running.
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
-import { FIRST_RELEASED_LEVEL } from '@reknit/base';
+import { FLOOR_LEVEL } from '@reknit/base';
 import { subjectsOf } from '@reknit/drivers';
 import {
   AgentError,
@@ -54,14 +54,14 @@ export function ownerOf(dataDir: string, { process: { pid } }: AgentProcess): Ow
   return unit?.endsWith('.service') === true && unit !== unitIn(textOf('/proc/self/cgroup')) ? 'service' : 'command';
 }
 
-/** Tells the next agent of the `reknit up` that has started this one, so that it takes nothing which that version cannot run. */
+/** Tells the next upgrade of the `reknit up` that has started this agent. */
 export function noteCommandOf(dataDir: string, agent: AgentProcess): void {
   const parent = Number(/^PPid:\s*(\d+)/m.exec(textOf(`/proc/${agent.process.pid}/status`))?.[1] ?? 0);
   // An agent whose command has exited belongs to some other process.
   const isCommand = textOf(`/proc/${parent}/cmdline`).split('\0').includes('up');
   const command = isCommand ? createNodeProcesses().identify(parent) : undefined;
   if (command !== undefined)
-    noteOlderCommand(dataDir, { process: command, knows: readVersion(dataDir, agent.process)?.knows ?? FIRST_RELEASED_LEVEL });
+    noteOlderCommand(dataDir, { process: command, knows: readVersion(dataDir, agent.process)?.knows ?? FLOOR_LEVEL });
 }
 
 /** Returns the innermost unit of systemd in the text of /proc/PID/cgroup. */

@@ -153,7 +153,7 @@ async function roll(context: Roll): Promise<Rolled> {
   return { direction, snapshot: record?.snapshot ?? null, changed, remaining };
 }
 
-/** An older agent cannot run the test, so only the new program can, once it lies on that host. */
+/** Only the new program can run the test, once it lies on that host. */
 async function warnOfFencing(onStep: OnStep, { hosts }: Survey, goal: Goal): Promise<void> {
   const failure = await checkMachine();
   if (failure !== undefined) onStep('note', `warning: ${failure}`);

@@ -1,5 +1,7 @@
 // The restarts of the members of one machine. Its agent is new already, and each restart ends as the test says.
 import { join } from 'node:path';
+import { noteOlderCommand } from '@reknit/host/agent';
+import { createNodeProcesses } from '@reknit/runtime/node';
 import { afterEach, expect, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { scriptedAgent } from '../../../cli/test/scripted-agent.js';
@@ -7,12 +9,13 @@ import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/deployment/layout
 import { giveOrder } from '../../src/cluster/orders/orders.js';
 import { upgradeMachine } from '../../src/upgrade/one-machine.js';
 import type { Host } from '../../src/upgrade/order.js';
+import { isCurrent } from '../../src/upgrade/replace-agent.js';
 import { rollUpgrade } from '../../src/upgrade/roll.js';
 import { healedIncident } from '../support.js';
 
 vi.mock('../../src/cluster/orders/orders.js', () => ({ giveOrder: vi.fn() }));
 vi.mock('../../src/upgrade/roll.js', () => ({ rollUpgrade: vi.fn(), TIMEOUT_MS: 1000 }));
-vi.mock('../../src/upgrade/replace-agent.js', () => ({ isCurrent: () => true }));
+vi.mock('../../src/upgrade/replace-agent.js', () => ({ isCurrent: vi.fn(() => true) }));
 afterEach(() => void vi.unstubAllEnvs());
 
 const [OLD, NEW] = [{ knows: 1 }, { knows: 2 }];
@@ -46,4 +49,13 @@ test.each([
 ])('an upgrade fails and restarts no further member when %s does not come back', async (lost, restarted) => {
   const message = `${lost} has not come back, so no further member is changed; see  reknit incident ${healedIncident().id}`;
   expect(await upgrade(lost)).toMatchObject({ restarted, outcome: { code: 'failed', message } });
+});
+
+test('an upgrade names a  reknit up  from before 0.7.0 that still runs, and changes nothing', async () => {
+  const dataDir = join(scratchDirectory(), 'run');
+  await scriptedAgent(dataDir, {});
+  noteOlderCommand(dataDir, { process: createNodeProcesses().self, knows: 9 });
+  vi.mocked(isCurrent).mockReturnValueOnce(false);
+  const upgrading = upgradeMachine(dataDir, { release: '9.9.9', onStep: () => undefined });
+  await expect(upgrading).rejects.toThrow(new RegExp(`nothing was changed.*older than 0.7.0.*kill -9 ${process.pid} `));
 });

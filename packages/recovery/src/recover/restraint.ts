@@ -1,6 +1,6 @@
 // A limit that an operator has put on the engine. `reknit pause` and `reknit mode maintenance` set the same one.
 //
-// The journal still has a kind of line for each command. Older agents read those, and a pause must not erase a
+// The journal has a kind of line for each command, because a pause must not erase a
 // `mode passive` that is to hold again after it.
 
 import type { Policy } from '../model/actions.js';

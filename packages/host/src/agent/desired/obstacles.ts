@@ -1,7 +1,6 @@
 // Checks a declaration against this machine, before any host stops an instance for it.
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { FLOOR_LEVEL } from '@reknit/base';
 import {
   ADDRESS_VARIABLE,
   backupObstacle,
@@ -19,7 +18,6 @@ import {
 } from '@reknit/drivers';
 import type { SubjectStatus } from '@reknit/recovery';
 import { findPageProblems } from '../channels/values.js';
-import type { OlderCommand } from '../succession.js';
 import { whyPartedFromData } from './database-places.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
 
@@ -29,7 +27,6 @@ interface Machine {
   readonly processes: ProcessPlatform | undefined;
   readonly present: Declaration;
   readonly subjects: readonly SubjectStatus[];
-  readonly olderCommand?: () => OlderCommand | undefined;
 }
 
 export async function findObstacle(next: Declaration, preview: ApplyAnswer, machine: Machine): Promise<string | undefined> {
@@ -72,15 +69,11 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
 }
 
 /** A deploy neither stops nor starts what an owner runs, so it cannot hand a service over. */
-function whyNotWatched({ components }: Declaration, { present, olderCommand }: Machine): string | undefined {
+function whyNotWatched({ components }: Declaration, { present }: Machine): string | undefined {
   const before = ({ name }: ProcessComponent) => present.components.find((each) => each.name === name)?.policy;
   const moved = components.find((each) => before(each) !== undefined && before(each)?.isOwned !== each.policy.isOwned);
   if (moved !== undefined)
     return `${moved.name} cannot change between  command:  and an owner in one step; apply the file without it first, or rename it`;
-  const owned = components.filter((each) => each.policy.isOwned && before(each) === undefined);
-  const older = owned.length === 0 ? undefined : olderCommand?.();
-  if (older !== undefined && older.knows < FLOOR_LEVEL)
-    return `${owned[0]!.name} is a unit or a container, and the running  reknit up  would replace a dead agent by an older one, which cannot watch it; end that command with  kill -9 ${older.process.pid} , which leaves the programs running, and start the new  reknit up`;
   return undefined;
 }
 

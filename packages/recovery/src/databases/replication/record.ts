@@ -4,7 +4,7 @@ import type { Observation, Position, ReplicationMode } from '../../model/replica
 import type { Promotion } from './promotions.js';
 
 export const ROLE_RECORD_FORMAT = 1;
-/** A record has this format once it has `restoring` or `superseded`, so that an older agent takes no role by it. */
+/** A record has this format once it has `restoring` or `superseded`. */
 const RESTORED_RECORD_FORMAT = 2;
 /** A copy that has missed more restores than this counts as another database, and is left alone. */
 const SUPERSEDED_MAX = 32;
