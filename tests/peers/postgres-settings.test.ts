@@ -196,10 +196,15 @@ describe('access', () => {
     );
     await b.catchUp(a);
     const undo = [a, b].map((each) => edit(each, join(each.data, 'pg_hba.conf'), (text) => NO_SUPERUSER + text));
+    // Without this role an inspection converts nothing, and so writes the lines that version 0.2 has left.
+    await a.sql('alter role reknit_replication rename to aside');
     for (const each of [a, b]) {
       fs.rmSync(`${each.data}.reknit/access.json`);
       each.reopen();
+      await afterInspections(each, () => logIn(each, 'postgres', HOST)).toBe('admitted');
     }
+    await a.sql('alter role aside rename to reknit_replication');
+    await b.catchUp(a);
     const peers = a.peers.map((peer) => ({ ...peer, address: '::1' }));
     expect(await problems({ driver: driverWith(a, { peers }) })).toContain(`a replica connects from ${HOST}`);
     await problems(b);

@@ -1,8 +1,9 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
 import { Comparison } from '../../../store/src/forks/comparison.js';
-import type { ForkOptions } from '../../src/cluster/fork-run.js';
+import type { ForkOptions, ForkReport } from '../../src/cluster/fork-run.js';
 import { simulateForks } from '../../src/index.js';
+import { useRecordedTiming } from '../cluster/recorded-timing.js';
 
 const SEEDS = searchSize({ short: 4, long: 60 });
 
@@ -39,12 +40,18 @@ describe.each(['raft', 'paxos', 'zab'] as const)('after disks went back to diffe
   });
 });
 
+/** Repeats a run that has once found a fault. */
+function replay(options: ForkOptions): ForkReport {
+  useRecordedTiming();
+  return simulateForks(options);
+}
+
 test('a new leader ignores the late vote of a member that has decided more', () => {
-  expect(simulateForks({ seed: 386, protocol: 'zab', events: 1 }).violations).toEqual([]);
+  expect(replay({ seed: 386, protocol: 'zab', events: 1 }).violations).toEqual([]);
 });
 
 test('a candidate does not count the promise of a member that has decided more', () => {
-  expect(simulateForks({ seed: 193_487_736, protocol: 'zab' }).violations).toEqual([]);
+  expect(replay({ seed: 193_487_736, protocol: 'zab' }).violations).toEqual([]);
 });
 
 test.each([
@@ -63,7 +70,7 @@ test.each([
   const log = (_level: string, message: string): void => {
     isReached ||= message.includes(text);
   };
-  expect(simulateForks({ seed, protocol, log: () => ({ log }) })).toMatchObject({ violations: [], waitsFor: undefined });
+  expect(replay({ seed, protocol, log: () => ({ log }) })).toMatchObject({ violations: [], waitsFor: undefined });
   expect(isReached).toBe(true);
 });
 
@@ -75,7 +82,7 @@ function expectHealingAfter(options: ForkOptions, steps: readonly RegExp[]): voi
       if (left[0]?.test(`${member} ${message} ${JSON.stringify(fields)}`)) left.shift();
     },
   });
-  expect(simulateForks({ ...options, log })).toMatchObject({ violations: [], waitsFor: undefined });
+  expect(replay({ ...options, log })).toMatchObject({ violations: [], waitsFor: undefined });
   expect(left).toEqual([]);
 }
 
@@ -105,7 +112,7 @@ test('an outvoted member links with a peer that only its own history has removed
 });
 
 test('a candidate with the later history, which has decided less, lets the others elect a leader', () => {
-  expect(simulateForks({ seed: 200_165, protocol: 'zab', events: 1 }).violations).toEqual([]);
+  expect(replay({ seed: 200_165, protocol: 'zab', events: 1 }).violations).toEqual([]);
 });
 
 test('a stranded shard continues from its resigned leader, although a learner holds as much', () => {

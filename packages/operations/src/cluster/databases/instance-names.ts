@@ -27,7 +27,7 @@ interface Site {
 }
 
 /** Returns the names that the positions give. They are those of a new fleet. */
-export function listedNames({ components, fleet }: ReknitFile): readonly InstanceName[] {
+function listedNames({ components, fleet }: ReknitFile): readonly InstanceName[] {
   const hosts = Object.keys(fleet?.hosts ?? {});
   return components.flatMap((database) => [
     ...(database.replication?.peers ?? []).flatMap(({ host, port }, at) =>
