@@ -27,15 +27,16 @@ const STAND_INS = {
     if [ "$1" = cit ]; then call "cit, ignore-scripts=$npm_config_ignore_scripts" && script test; else script "$2" "$4"; fi`,
   node: `
     case $1 in
+      scripts/build.mjs) call build ;;
       scripts/run-tests.mjs) suite "$2" ;;
       scripts/test-gate.mjs) shift; suite "$(echo slow "$@")" ;;
       scripts/sum-results.mjs) exec '${process.execPath}' "$@" ;;
     esac`,
-  tsc: 'call build',
   npx: 'call types',
   biome: 'call lint',
   knip: 'call knip',
   micromamba: '',
+  ntfy: '',
   postgres: '',
   reknit: '',
   dpkg: 'exit 1',
