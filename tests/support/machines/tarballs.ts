@@ -9,7 +9,11 @@ import type { Site } from './site.js';
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Puts NAME.tar.gz on the desk for each name, with the published bundle of a built checkout under that version number. */
-export async function makeTarballs(site: Site, versions: Readonly<Record<string, string>>, root: string = ROOT): Promise<void> {
+export async function makeTarballs(
+  site: Pick<Site, 'directory' | 'atDesk'>,
+  versions: Readonly<Record<string, string>>,
+  root: string = ROOT,
+): Promise<void> {
   const scratch = mkdtempSync(join(site.directory, 'tarball-'));
   const home = join(scratch, 'reknit');
   await bundleStandalone(root, home);

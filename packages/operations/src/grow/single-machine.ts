@@ -164,11 +164,11 @@ for file in cmdline environ status cgroup; do base64 -w 0 "/proc/$pid/$file"; ec
 
   /** An agent that was started by hand may be in the cgroup of another service, such as sshd or cron. */
   async #unitOf(cgroup: string): Promise<Launch['unit']> {
-    const [, name] = /^\d+:.*\/([^/\n]+\.service)(?:\/|$)/m.exec(cgroup) ?? [];
+    const [, name] = /^(?:0:|\d+:name=systemd):.*\/([^/\n]+\.service)(?:\/|$)/m.exec(cgroup) ?? [];
     const isOfUser = cgroup.includes('/user@');
     if (name === undefined || (name === UNIT && !isOfUser)) return undefined;
     const mainPid = `${this.#systemctl({ name, isOfUser }, 'show', '--property=MainPID')} | cut -d = -f 2`;
-    const { code } = await this.#host.shell.attempt(`grep -qzx up "/proc/$(${mainPid})/cmdline"`);
+    const { code } = await this.#host.shell.attempt(`pid=$( ${mainPid})\ngrep -qzx up "/proc/$pid/cmdline"`);
     return code === 0 ? { name, isOfUser } : undefined;
   }
 
