@@ -56,20 +56,33 @@ test('a living host keeps its last copies until they are copied, and can come ba
   expect(await fleet.members('c')).toEqual(['a@127.0.0.1 voter', 'b@127.0.0.2 voter', 'c@127.0.0.3 voter']);
 });
 
-test('a host that never starts can be removed again, and so can the first one with its primary', LONG, async () => {
-  const fleet = await ChangingFleet.open({
-    others: { web: { ...SLEEPER, instances: 3 }, job: { driver: 'process', oneShot: true, command: ['true'] } },
-  });
-  await fleet.connect('a').set('key', 'value');
-  await fleet.succeed('b', 'host replace a d=127.0.0.4 --no-wait');
-  await fleet.succeed('b', 'host remove d --confirm-off');
-  await fleet.untilHealthy('b');
-  await fleet.change('b', 'host add e=127.0.0.5', 'e');
-  await fleet.succeed('b', 'host remove a');
-  await fleet.untilHealthy('e');
-  expect(await fleet.connect('e').get('key')).toBe('value');
-  expect(await fleet.members('e')).toEqual(['b@127.0.0.2 voter', 'c@127.0.0.3 voter', 'e@127.0.0.5 voter']);
-});
+test(
+  'a host that never starts can be removed again, and the first one replaced with its primary and its files',
+  LONG,
+  async () => {
+    const keeper = { ...SLEEPER, command: ['sh', '-c', 'exec sleep 3600 3>> notes.db'] };
+    const fleet = await ChangingFleet.open({
+      others: { keeper, web: { ...SLEEPER, instances: 3 }, job: { driver: 'process', oneShot: true, command: ['true'] } },
+    });
+    const keeperOn = async (host: string) => (await fleet.statusOn(host)).instances.find(({ name }) => name === 'keeper-1');
+    await fleet.connect('a').set('key', 'value');
+    await expect
+      .poll(() => fleet.succeed('b', 'host replace a d=127.0.0.4 --dry-run'), PATIENCE)
+      .toMatch(/keeper-1 would start without/);
+    const { pid } = (await keeperOn('a'))!;
+    expectFailure(await fleet.on('b', 'host replace a d=127.0.0.4'), 1, /keeper-1.*--accept-loss/s);
+    await fleet.succeed('b', 'host replace a d=127.0.0.4 --no-wait --accept-loss');
+    await fleet.succeed('b', 'host remove d --confirm-off');
+    await fleet.untilHealthy('b');
+    expect(await keeperOn('a')).toMatchObject({ pid });
+    await fleet.change('b', 'host replace a e=127.0.0.5 --accept-loss', 'e');
+    await fleet.untilHealthy('e');
+    expect(fleet.pidsOn('a')).toEqual([]);
+    expect(await fleet.succeed('e', 'status')).toMatch(/notes\.db/);
+    expect(await fleet.connect('e').get('key')).toBe('value');
+    expect(await fleet.members('e')).toEqual(['b@127.0.0.2 voter', 'c@127.0.0.3 voter', 'e@127.0.0.5 voter']);
+  },
+);
 
 test('a host that cannot run a program is not reported as added until it can', LONG, async () => {
   const fleet = await ChangingFleet.open({ others: { web: SLEEPER } });
