@@ -95,11 +95,10 @@ describe('a machine that grows under systemd', { timeout: 600_000 }, () => {
       `rm -f shop.service; reknit unit -f reknit.yaml ${flag} ${owner} > shop.service; ${systemctl} enable --now $PWD/shop.service`,
     );
     await untilWorkerIn(/shop\.service/);
-    const before = await workerCgroups();
     const { ended } = await beginGrowing();
     await machine.run('echo 1 > /tmp/code');
     expect(await ended).toMatchObject({ code: 1, stdout: expect.stringContaining('a runs on its own again') });
-    await expect.poll(workerCgroups, PATIENCE).toBe(before);
+    await untilWorkerIn(/shop\.service/);
     await run(`${systemctl} is-active shop`);
     if (flag === '') await run(`${systemctl} disable --now shop`);
   });

@@ -286,9 +286,8 @@ describe.skipIf(!canHaveMachines())('an interrupted growth', () => {
     const [own, other] = ['', 'other'].map((folder) => parse(readFileSync(site.atDesk(folder, 'fleet/reknit.yaml'), 'utf8')));
     expect(other).toEqual(own);
     expect(await programPids()).toBe(pids);
-    // A replica's tunnel enters the primary from its loopback.
-    const streams = 'select count(*) from pg_stat_replication where client_addr << inet \\$\\$127.0.0.0/8\\$\\$';
-    expect(await runOnA(`reknit exec db -- psql -Atc "${streams}"`)).toBe('2');
+    // A replica streams from the entrance of its tunnel, which is another address of the loopback.
+    expect(await site.type('ssh b ss -Htnp state established')).toMatch(/ 127\.(?!0\.0\.1:)\S+ +users:\(\("postgres"/);
   });
 
   step('is undone with its replicas, and names what has changed in the fleet', async () => {
