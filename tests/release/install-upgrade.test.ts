@@ -1,37 +1,44 @@
-// `reknit install` upgrades a fleet that an earlier release has set up by hand, while its programs keep running.
-import { appendFileSync, existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+// `reknit install` upgrades a fleet that the last release has set up by hand, while its programs keep running.
+import { appendFileSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { newestLevel } from '@reknit/base';
 import { expect, onTestFinished, test } from 'vitest';
+
 import { canHaveMachines, Site } from '../support/machines/site.js';
 import { makeTarballs } from '../support/machines/tarballs.js';
 import { releasedLauncher } from '../support/released-version.js';
-import { levelOfRelease, RELEASES } from '../support/releases.js';
+import { LAST_RELEASE, levelOfRelease } from '../support/releases.js';
 
-const VERSIONS = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const;
-const OLDER = VERSIONS.map((version) => [version, releasedLauncher(RELEASES[version])] as const);
+const launcher = releasedLauncher(LAST_RELEASE);
 const HOSTS = ['a', 'b', 'c'] as const;
 const INSTALL = 'reknit/bin/reknit install --tarball new.tar.gz';
 const CURL = 'curl -sw "\\n" --cacert ca.pem --cert cert.pem --key key.pem';
 const WITHIN_MS = 1_200_000;
 
-test.skipIf(OLDER.some(([, launcher]) => launcher === undefined) || !canHaveMachines()).each(OLDER)(
-  'an interrupted upgrade from %s deploys meanwhile, stops at an unhealthy host, and restarts no program',
-  async (version, launcher) => {
-    const level = levelOfRelease(RELEASES[version]);
+/** The release accepts a Redis without a user and a value that YAML reads as a tag, and would move a program away from its file. */
+const COMPONENTS = `components:
+  old: { driver: process, command: sleep 1d, instances: 3 }
+  cache: { driver: redis, data: /srv/cache, ports: 6400, hosts: [a], env: { REDIS_PASSWORD: a-long-password } }
+  keeper: { driver: process, command: [sh, -c, "exec sleep 3d 3>> /srv/notes.db"], env: { KEY: !k7Qw2 } }
+`;
+
+test.skipIf(launcher === undefined || !canHaveMachines())(
+  'an interrupted upgrade deploys meanwhile, stops at an unhealthy host, restarts no program, and lists what needs mending',
+  async () => {
+    const level = levelOfRelease(LAST_RELEASE);
     const site = new Site();
     onTestFinished(() => site.close());
     await site.open(...HOSTS);
-    await makeTarballs(site, { old: version }, resolve(realpathSync(launcher!), '../../../..'));
+    await makeTarballs(
+      site,
+      { old: (await site.type(`node ${launcher} --version`)).trim() },
+      resolve(realpathSync(launcher!), '../../../..'),
+    );
     await makeTarballs(site, { new: '9.0.0' });
     await site.type(`tar -xzf new.tar.gz; node ${launcher} init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3`);
-    // Version 0.2.0 writes no file for the whole fleet.
-    const files = ['fleet', ...HOSTS.map((host) => `fleet/machines/${host}`)]
-      .map((folder) => site.atDesk(folder, 'reknit.yaml'))
-      .filter(existsSync);
+    const files = ['fleet', ...HOSTS.map((host) => `fleet/machines/${host}`)].map((folder) => site.atDesk(folder, 'reknit.yaml'));
     const settings = readFileSync(files[0]!, 'utf8').replace('fleet:', 'fleet:\n  remoteCommands: true');
-    for (const file of files)
-      writeFileSync(file, `${settings}components:\n  old: { driver: process, command: sleep 1d, instances: 3 }\n`);
+    for (const file of files) writeFileSync(file, settings + COMPONENTS);
     await site.type(`
       for h in a b c; do
         ssh $h 'tar -xzC /opt && ln -s /opt/reknit/bin/reknit /usr/local/bin/' < old.tar.gz
@@ -60,9 +67,7 @@ test.skipIf(OLDER.some(([, launcher]) => launcher === undefined) || !canHaveMach
     for (const file of files) appendFileSync(file, '  new: { driver: process, command: sleep 2d, hosts: [c] }\n');
     const applied = await site.type('reknit/bin/reknit apply --fleet');
     const onNewHost = await site.type(`ssh ${first} 'reknit --version; reknit apply --fleet -f /etc/reknit/reknit.yaml'`);
-    // Version 0.2.0 has no rollouts of a fleet, so it is changed host by host.
-    const headings = version === '0.2.0' ? HOSTS.map((host) => `host ${host}`) : null;
-    for (const output of [applied, onNewHost]) expect(output.match(/^host \w$/gm)).toEqual(headings);
+    for (const output of [applied, onNewHost]) expect(output).not.toMatch(/^host \w$/m);
     expect(onNewHost).toMatch(/^9\.0\.0/);
     expect(await pids('sleep 2d')).toHaveLength(1);
 
@@ -74,7 +79,11 @@ test.skipIf(OLDER.some(([, launcher]) => launcher === undefined) || !canHaveMach
 
     await site.type('reknit/bin/reknit install --back');
     expect(await known()).toEqual([level, level, level]);
-    expect(await site.type(INSTALL)).toContain('The upgrade is not finished');
+    const upgraded = await site.type(INSTALL);
+    expect(upgraded).toContain('The upgrade is not finished');
+    expect(upgraded).toMatch(/Unsafe, and still running: .*cache\.user/);
+    expect(upgraded).toMatch(/Unsafe, and still running: .*keeper\.env\.KEY/);
+    expect(upgraded.match(/\S+ stays on .*/g)).toEqual([expect.stringMatching(/^keeper-1 stays on a.*notes\.db/)]);
     expect(await versions()).toMatchObject(HOSTS.map(() => ({ knows: newestLevel(), level })));
     expect(await pids('sleep 1d')).toEqual(before);
   },
