@@ -4,6 +4,8 @@ export const CORE = [
   'tests/e2e/package.test.ts',
   // The upgrade from the last release.
   'tests/e2e/upgrade.test.ts',
+  // The data of every release open whole.
+  'tests/frozen/machines.test.ts',
   // A failover of PostgreSQL and of Redis.
   'tests/e2e/failover.test.ts',
   // A backup and its restore.

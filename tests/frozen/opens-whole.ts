@@ -1,5 +1,7 @@
 // The test of one frozen set.
-import { newestLevel } from '@reknit/base';
+import { globSync } from 'node:fs';
+import { FLOOR_LEVEL, newestLevel } from '@reknit/base';
+import { verifySnapshotFile } from '@reknit/etcd-snapshot/node';
 import type { Incident, RoleRecord } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { LAUNCHER } from '../support/reknit-command.js';
@@ -46,6 +48,9 @@ export function testOpening(sets: readonly FrozenSet[]): void {
         );
       if (recorded.notes !== undefined) expectUnbroken(found.roles!);
       expect(found.level).toBe(newestLevel());
+      const [wayBack] = globSync(`${sandbox.project}/*/n*/before-upgrade-level-${level}.db`);
+      expect(wayBack !== undefined, 'a snapshot was saved before the level rose').toBe(level < FLOOR_LEVEL);
+      if (wayBack !== undefined) expect((await verifySnapshotFile(wayBack)).keys).toBe(recorded.groups.default!.keys.length);
       expect(found.greetings).toEqual(recorded.history === undefined ? ['second'] : ['second', 'first']);
 
       expect(restored.groups).toEqual(backup?.groups);

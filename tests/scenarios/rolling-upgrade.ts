@@ -40,7 +40,7 @@ for (const known of [FORMATS.log, FORMATS.state]) known.push({ level, format: kn
 `;
 
 const LOAD = fileURLToPath(new URL('../support/machines/load.mjs', import.meta.url));
-/** The first release cannot read the reknit.yaml of `reknit init`, and has neither `reknit down` nor notifications for its unit. */
+/** The release runs under a unit of its own beside that of `reknit init`, so that each step can switch between the two. */
 const releasedFiles = (launcher: string) => ({
   'reknit.yaml': `data: /var/lib/reknit
 fleet: { hosts: { a: "10.0.0.1:7400", b: "10.0.0.2:7400", c: "10.0.0.3:7400" }, secret: secret, insecure: true }

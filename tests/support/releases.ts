@@ -1,9 +1,6 @@
 // The releases that programs, data and upgrades are tested against.
 
-/**
- * Oldest first, each with its highest cluster level. After adding one, run tests/released-exports.test.ts and
- * tests/docs/printed-links.test.ts with UPDATE_GOLDEN=1.
- */
+/** Oldest first, each with its highest cluster level. tests/frozen/README.md says what to do after adding one. */
 const LIST = [
   { version: 'early 0.1.0', commit: 'a98d1f5', level: 3 },
   { version: '0.1.0', commit: 'cdf68679', level: 4 },
@@ -20,7 +17,7 @@ export type Version = (typeof LIST)[number]['version'];
 /** The commit of each version. */
 export const RELEASES = Object.fromEntries(LIST.map(({ version, commit }) => [version, commit])) as Record<Version, string>;
 
-/** The gate upgrades from this one. Older ones belong to the release tier, because each costs a build. */
+/** Tests build this one and upgrade from it. Of the older ones they only open frozen data. */
 export const LAST_RELEASE: string = LIST.at(-1)!.commit;
 
 export const levelOfRelease = (commit: string): number => LIST.find((release) => release.commit === commit)!.level;

@@ -1,6 +1,8 @@
 // Starts this version on a frozen set, as after a reboot, and prints what it finds. Then it goes on working with the data.
+import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { cpSync } from 'node:fs';
+import { FLOOR_LEVEL } from '@reknit/base';
 import { Running } from '@reknit/drill/rig';
 import type { RoleRecord } from '@reknit/recovery';
 import { recordedIn } from '../sets.ts';
@@ -53,8 +55,11 @@ async function writeAndCompare(): Promise<void> {
 }
 
 async function finishUpgrade(): Promise<number> {
+  const level = async (): Promise<number> => JSON.parse(await fetchText(PORTS.store, 'version')).reknit.level;
+  // An older level rises without a command. The command would do without the snapshot.
+  await eventually(async () => assert.ok((await level()) >= FLOOR_LEVEL));
   await deployment.finishUpgrade();
-  return JSON.parse(await fetchText(PORTS.store, 'version')).reknit.level;
+  return await level();
 }
 
 async function greetings(): Promise<readonly string[]> {
