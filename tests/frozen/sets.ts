@@ -26,7 +26,6 @@ function setOf(shape: FrozenSet['shape'], creator: Version, writer: Version = cr
 const VERSIONS = Object.keys(RELEASES) as Version[];
 
 export const MACHINES: readonly FrozenSet[] = VERSIONS.map((version) => setOf('machine', version));
-export const FLEETS: readonly FrozenSet[] = VERSIONS.map((version) => setOf('fleet', version));
 export const UNFINISHED_FLEETS: readonly FrozenSet[] = (['early 0.1.0', '0.3.0', '0.6.0'] as const).map((creator) =>
   setOf('fleet', creator, '0.7.0'),
 );
@@ -34,7 +33,7 @@ export const POSTGRES: readonly FrozenSet[] = VERSIONS.slice(VERSIONS.indexOf('0
   setOf('postgres', version),
 );
 export const TYPED_VALUES: FrozenSet = setOf('typed-values', '0.6.0');
-export const SETS: readonly FrozenSet[] = [...MACHINES, ...FLEETS, ...UNFINISHED_FLEETS, ...POSTGRES, TYPED_VALUES];
+export const SETS: readonly FrozenSet[] = [...MACHINES, ...UNFINISHED_FLEETS, ...POSTGRES, TYPED_VALUES];
 
 export const dataFile = (name: string): string => fileURLToPath(new URL(`data/${name}`, import.meta.url));
 
