@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 
 const packages = join(import.meta.dirname, '../packages');
 
-/** These hold the texts of older versions, read the output of other programs, or are checkers. */
+/** These hold the texts of older versions, read logs and the output of other programs, or are checkers. */
 const EXEMPT =
-  /codes\/old-texts|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^(simulator|drill|lab|etcd-api)\//;
+  /codes\/old-texts|member-refusals|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^(simulator|drill|lab|etcd-api)\//;
 /** The words of etcd and of other programs, which Reknit also writes or quotes. */
 const FOREIGN: readonly string[] = [
   ...[
@@ -27,7 +27,7 @@ const FOREIGN: readonly string[] = [
 /** Fixed formats: a challenge, the default name of an agent, and the prefix of a member's error. */
 const FORMATS: readonly string[] = ['prove the cluster secret over the challenge', 'agent of', 'reknit node'];
 /** These only adapt the words of an error to the command that prints it. */
-const REWORDED: readonly string[] = ['Choose among'];
+const REWORDED: readonly string[] = ['Choose among', 'TLS handshake failed'];
 const ALLOWED: readonly string[] = [...FOREIGN, ...FORMATS, ...REWORDED];
 
 const SEARCH =

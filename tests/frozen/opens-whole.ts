@@ -21,6 +21,8 @@ export function expectUnbroken(roles: readonly RoleRecord[]): void {
 /** A newer version may add fields to an incident, and goes on with one that is open. */
 function expectKept(recorded: Incident, found: Incident | undefined): void {
   const { id, subject, cause, history } = recorded;
+  // Versions up to 0.4.0 have named the kind of a problem only in the text.
+  if (cause.evidence?.startsWith('outage: ')) expect(found?.cause).toMatchObject({ problem: 'outage' });
   if (recorded.phase.kind === 'resolved') expect(found).toMatchObject(recorded);
   else expect({ ...found, history: found?.history.slice(0, history.length) }).toMatchObject({ id, subject, cause, history });
 }

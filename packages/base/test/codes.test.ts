@@ -1,20 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  alarmsOf,
-  cleaned,
-  endingOf,
-  failedWithCode,
-  joined,
-  type MessageCode,
-  means,
-  problemKindOf,
-  render,
-  saidBy,
-  say,
-  TEXTS,
-  withCode,
-} from '../src/codes/index.js';
-import { OLD_TEXTS } from '../src/codes/old-texts.js';
+import { cleaned, failedWithCode, joined, means, render, saidBy, say, withCode, withCodeOfOldText } from '../src/codes/index.js';
 import { createRedactor } from '../src/index.js';
 
 test('joined clauses keep the first code, and their text can be made again after JSON', () => {
@@ -29,18 +14,32 @@ test('a general code is given only to a reason without one', () => {
   expect(codes).toEqual(['host.down', 'host.down', 'host.ok']);
 });
 
-test('a code decides, and a text only without one', () => {
+test('a code decides, and never a text', () => {
   const text = 'its promotion needs an approval';
-  expect(means(text, 'promotion.needs-approval')).toBe(true);
+  expect(means(text, 'promotion.needs-approval')).toBe(false);
   expect(means(say('promotion.blocked', { reason: text }), 'promotion.needs-approval')).toBe(false);
   expect(means({ ...joined(['x', say('promotion.rejected')]), text: '' }, 'promotion.rejected')).toBe(true);
 });
 
-test('released versions still recognise the texts that they match', () => {
-  for (const [code, pattern] of Object.entries(OLD_TEXTS)) {
-    const text = TEXTS[code as MessageCode];
-    if (text !== '{reason}') expect(text.replace(/\{\w+\}/g, '1')).toMatch(pattern);
-  }
+test.each([
+  ['disk full: 0 B are free; free some space', 'incident.disk-full'],
+  ['web-1: fenced by its watchdog', 'incident.fenced'],
+  ['n2 is not available; n3 was removed', 'incident.member-removed'],
+  ['superseded by a new incident of the same subject', 'incident.superseded'],
+  [
+    'exit code 1; a later run of a job is not retried; correct it, and apply the file again, or apply the previous version, which then runs again',
+    'restraint.job-not-retried',
+  ],
+  ['rebuild needs a quorum of the store, and none answers', 'restraint.no-quorum'],
+  ['ada (rollback to 12)', 'revision.rollback'],
+])('the text "%s" of 0.4.0 gets the code %s, and values that make the same text', (text, code) => {
+  const record = withCodeOfOldText({ text }, text);
+  expect([means(record, code), render(record)]).toEqual([true, text]);
+});
+
+test('a record keeps its own code, and gets none for a text that no decision reads', () => {
+  for (const record of [{ text: 'disk full: x', code: 'quoted' }, { text: 'the disk is not full' }])
+    expect(withCodeOfOldText(record, record.text)).toBe(record);
 });
 
 test('values are redacted like their text, at any depth', () => {
@@ -61,19 +60,10 @@ test('malformed values of another host give no text', () => {
     expect(render({ code: 'host.down', values: { reason } } as never)).toBeUndefined();
 });
 
-test('an error keeps the code of its cause, and its message counts only without one', () => {
+test('an error keeps the code of its cause, whatever its message says', () => {
   const cause = Object.assign(new Error('connection refused'), { detailCode: 'error.tls-name' });
   expect(saidBy(new Error('outer', { cause }))).toEqual({ text: 'outer', code: 'error.tls-name' });
   expect(failedWithCode(cause, 'error.tls-name')).toBe(true);
   expect(failedWithCode(cause, 'error.connection-refused')).toBe(false);
-  expect(failedWithCode(new Error(cause.message), 'error.connection-refused')).toBe(true);
-});
-
-test('a field decides, and the text of a released version stands in for it', () => {
-  expect(
-    [{ alarms: ['CORRUPT'], error: 'x' }, { error: 'alarm NOSPACE, CORRUPT' }, { error: 'no leader' }].map(alarmsOf),
-  ).toEqual([['CORRUPT'], ['NOSPACE', 'CORRUPT'], []]);
-  const marks = [{ ending: 'SIGINT', reason: 'x' }, { reason: 'signal SIGTERM' }, { reason: 'fatal: signal lost' }, undefined];
-  expect(marks.map(endingOf)).toEqual(['SIGINT', 'SIGTERM', 'fatal', undefined]);
-  expect([{ problem: 'outage', evidence: 'x' }, { evidence: 'outage: a: b' }].map(problemKindOf)).toEqual(['outage', 'outage']);
+  expect(failedWithCode(new Error(cause.message), 'error.connection-refused')).toBe(false);
 });

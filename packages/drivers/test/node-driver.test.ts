@@ -81,7 +81,7 @@ describe('the node driver', () => {
     const { driver, process, ended, boot } = await readyNode();
     expect(await driver.stop('n1', process, 5000)).toBe('terminated');
     expect((await ended).exit).toEqual({ code: 0 });
-    expect(driver.exitMark('n1')).toMatchObject({ bootId: boot.bootId, pid: process.pid, reason: 'signal SIGTERM' });
+    expect(driver.exitMark('n1')).toMatchObject({ bootId: boot.bootId, pid: process.pid, ending: 'SIGTERM' });
     expect(await driver.stop('n1', process, 5000)).toBe('already-gone');
   });
 

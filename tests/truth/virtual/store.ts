@@ -66,7 +66,8 @@ export class Connections {
 
   fail(receiver: Receiver, cause: 'no connection' | 'connection refused' | 'no leader'): Exchange {
     const afterMs = { 'no connection': CONNECT_MS, 'connection refused': 0, 'no leader': ELECTION_MS }[cause];
-    this.#world.after(afterMs, () => receiver.onEnd(cause === 'no leader' ? NO_LEADER : { kind: 'unsent', cause }));
+    const coded = cause === 'connection refused' && { detailCode: 'error.connection-refused' };
+    this.#world.after(afterMs, () => receiver.onEnd(cause === 'no leader' ? NO_LEADER : { kind: 'unsent', cause, ...coded }));
     return UNANSWERED;
   }
 

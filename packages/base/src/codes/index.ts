@@ -1,3 +1,4 @@
+export { failedWithCode } from './detail-code.js';
 export {
   type Coded,
   cleaned,
@@ -16,14 +17,5 @@ export {
   type Wording,
   withCode,
 } from './message.js';
-export {
-  alarmsOf,
-  awaitsHost,
-  endingOf,
-  failedWithCode,
-  handshakeReasonIn,
-  OLD_REFUSALS,
-  oldKillLine,
-  problemKindOf,
-} from './old-texts.js';
+export { withCodeOfOldText } from './old-texts.js';
 export { type MessageCode, TEXTS } from './texts.js';

@@ -7,12 +7,11 @@
 
 import { messageOf } from '../errors.js';
 import { ownValue } from '../own-value.js';
-import { OLD_TEXTS } from './old-texts.js';
 import { type MessageCode, TEXTS, type Texts } from './texts.js';
 
 type Value = string | number | Coded | readonly Value[];
 
-/** An older agent sends no code, and a newer one may send one that is unknown here. */
+/** Not every text has a code, and a newer agent may send one that is unknown here. */
 export interface Coded {
   readonly code?: string | undefined;
   /** One for each placeholder of the text. `more` lists the clauses that follow it. */
@@ -125,11 +124,9 @@ function mentions(value: Value | null, code: MessageCode): boolean {
   return value.code === code || mentions(Object.values(value.values ?? {}), code);
 }
 
-/** Tells whether a reason, or a part of it, has one of these codes. Its text counts only if it has no code. */
+/** Tells whether a reason, or a part of it, has one of these codes. */
 export function means(wording: Wording | undefined, ...codes: readonly MessageCode[]): boolean {
-  if (wording === undefined) return false;
-  const reason = said(wording);
-  return codes.some((code) => (reason.code === undefined ? OLD_TEXTS[code]?.test(reason.text) : mentions(reason, code)));
+  return wording !== undefined && codes.some((code) => mentions(said(wording), code));
 }
 
 /** Tells whether a reason is made of another, by their codes and values. A part without a code counts as a value. */

@@ -1,6 +1,5 @@
 // Prints a change of the declaration: the difference, each step as it is carried out, and the outcome.
 
-import { awaitsHost } from '@reknit/base/codes';
 import {
   type Change,
   currentStep,
@@ -49,7 +48,7 @@ export function showChanges(
 
 function detailOf(change: Change): string {
   const { kind, component, subjects, causes, instances } = change;
-  if (component === undefined && awaitsHost(change)) return 'once it can take the revision';
+  if (component === undefined && change.awaitedHost !== undefined) return 'once it can take the revision';
   if (causes.join() === 'digest') return 'in place: only its text has changed';
   if (kind === 'refreshed') return component === undefined ? 'in place' : `in place: ${causes.join(', ')}`;
   if (instances !== undefined) return `from ${instances.from} to ${instances.to} instances: ${subjects.join(', ')}`;

@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { shellWord } from '@reknit/base';
-import { handshakeReasonIn, type MessageCode, means, textOf, type Wording } from '@reknit/base/codes';
+import { type MessageCode, means, textOf, type Wording } from '@reknit/base/codes';
 import { type Client, type ClientOptions, createClient } from '@reknit/client';
 import type { TlsFiles } from '../node/cluster-tls.js';
 import { WHITE_SPACE_HINT } from '../password-hint.js';
@@ -53,7 +53,8 @@ export function explainRefusal({ user, passwordFile, prefix, tls }: ExistingEtcd
   }
   if (failure.includes('database space exceeded'))
     return 'etcd has exceeded its quota and refuses writes; compact and defragment it, and then disarm its alarm';
-  const reason = handshakeReasonIn(failure);
+  // The client's own cure names its options, so only OpenSSL's words are kept.
+  const reason = /TLS handshake failed: ([^;]*)/.exec(failure)?.[1] ?? failure;
   if (means(wording, 'error.tls-authority'))
     return `etcd's certificate is not signed by ${tls?.ca ?? 'an authority that Node.js trusts'} (${reason}); set fleet.store.tls.ca to the authority that has signed it`;
   if (means(wording, 'error.tls-client-certificate')) {

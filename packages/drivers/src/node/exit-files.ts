@@ -28,7 +28,9 @@ const REFUSAL = v.object({ level: v.literal('error'), code: v.string(), msg: v.s
 
 export function readExitMark(disk: Disk, dataDirectory: string): ExitMark | undefined {
   const text = readEnd(disk, `${dataDirectory}/exit.json`, EXIT_FILE_BYTES_MAX);
-  return parseAs(EXIT_MARK, text ?? '');
+  const mark = parseAs(EXIT_MARK, text ?? '');
+  // Versions up to 0.4.0 wrote only the reason.
+  return mark && { ...mark, ending: mark.ending ?? /^fatal|(?<=^signal ).*/.exec(mark.reason)?.[0] ?? '' };
 }
 
 /** The tombstone of a member that was removed from its cluster, or its note of an unsafe recovery that has given it up. */

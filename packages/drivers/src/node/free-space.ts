@@ -1,7 +1,6 @@
 // The repairs for a lack of space, for `default` and the shards alike. A compaction costs clients their history, so a full quota
 // concerns only its own keyspace, and only a full disk concerns all.
 import type { Millis } from '@reknit/base';
-import { alarmsOf } from '@reknit/base/codes';
 import type { Client, ShardDescription } from '@reknit/client';
 import type { WithClient } from './clients.js';
 
@@ -17,9 +16,9 @@ export interface SpaceRepair {
 
 type ShardFilter = (shard: ShardDescription, at: number, all: readonly ShardDescription[]) => boolean;
 
-const isFull = (shard: ShardDescription): boolean => alarmsOf(shard).includes('NOSPACE');
+const isFull = ({ alarms = [] }: ShardDescription): boolean => alarms.includes('NOSPACE');
 const takesCompaction = (shard: ShardDescription): boolean =>
-  shard.error === undefined || (isFull(shard) && !alarmsOf(shard).includes('CORRUPT'));
+  shard.error === undefined || (isFull(shard) && !shard.alarms?.includes('CORRUPT'));
 const isNearlyFull: ShardFilter = (shard, _at, all) =>
   takesCompaction(shard) && all.some((full) => isFull(full) && (shard.bytes ?? 0) >= (full.bytes ?? 0) * NEARLY_AS_FULL);
 

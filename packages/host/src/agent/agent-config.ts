@@ -7,7 +7,7 @@ import { messageOf } from '@reknit/base';
 import { isLoopback, isWildcard } from '@reknit/config';
 import { SECTIONS, stored } from '@reknit/config/stored';
 import { type ExistingEtcd, KINDS, type NodeSpec, type ProcessComponent } from '@reknit/drivers';
-import type { FleetRecord } from '@reknit/recovery/rollout';
+import { type FleetRecord, withRollbackCode } from '@reknit/recovery/rollout';
 import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';
@@ -157,7 +157,7 @@ export type GossipConfig = v.InferOutput<typeof gossip>;
 /** @throws AgentError 'bad-config' */
 export function parseAgentConfig(json: string): AgentConfig {
   const { components = [], ...config } = parse(configuration, parseJson(json), 'the configuration');
-  const { nodes } = config;
+  const { nodes, rollout: latest, fleetRecord } = config;
   // A host of a fleet may only watch the others, and a watch may still have found nothing.
   if (nodes.length + components.length === 0 && (config.gossip ?? config.discovery) === undefined)
     throw bad('nodes', 'is empty, and so is components: an agent needs something to supervise');
@@ -168,6 +168,8 @@ export function parseAgentConfig(json: string): AgentConfig {
   checkListeners(config);
   return {
     ...config,
+    ...(latest && { rollout: withRollbackCode(latest) }),
+    ...(fleetRecord && { fleetRecord: { ...fleetRecord, rollout: withRollbackCode(fleetRecord.rollout) } }),
     clientEndpoints: config.clientEndpoints ?? nodes.map((each) => each.clientUrl),
     ...(components.length === 0 ? {} : { components }),
   };

@@ -7,7 +7,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
-import { oldKillLine } from '@reknit/base/codes';
 import { ownerTag } from '@reknit/drivers';
 import type { FencedContainer } from '@reknit/drivers/containers';
 import type { FencingWatchdog } from '@reknit/recovery';
@@ -115,8 +114,7 @@ function isKilling(file: string, process: ProcessIdentity): boolean {
 function hasLoggedKill(log: string, { pid, startTime }: ProcessIdentity): boolean {
   const startedAt = Date.now() - sinceBootMs() + startTime * TICK_MS;
   if (statSync(log).mtimeMs <= startedAt) return false;
-  const text = readFileSync(log, 'utf8');
-  return text.includes(`killed=${pid}\n`) || text.includes(oldKillLine(pid));
+  return readFileSync(log, 'utf8').includes(`killed=${pid}\n`);
 }
 
 /** As a pid it names no watchdog, and as a deadline without instances it ends nothing. */

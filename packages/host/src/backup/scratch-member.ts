@@ -85,7 +85,7 @@ function directTransport(services: Services): Transport {
       else
         method.handle(message, context, {
           ok: (response, more = []) => finish({ kind: 'response', message: Buffer.concat([response, ...more]) }),
-          fail: (failure) => finish({ kind: 'status', code: failure.code, message: failure.message }),
+          fail: (failure) => finish({ kind: 'status', ...failure }),
         });
       return {
         cancel: () => {

@@ -60,7 +60,7 @@ test('a host that has missed a deploy learns of it from the rollback', () => {
   note(
     3,
     '41',
-    { by: 'third (rollback to 1)' },
+    { by: 'third (rollback to 1)', code: 'revision.rollback' },
     { revision: 3, rollout: { revision: 3 }, declaration: { shares: [declarationOf('41')] }, previous },
   );
   expect(releases()).toEqual([['/srv/42', expect.any(String), { by: 'third', at: 3 }], ROLLED_BACK[1]]);

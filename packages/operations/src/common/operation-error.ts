@@ -1,6 +1,6 @@
 // The error with which an operation gives up: one line with the reason and the cure, and a stable code. Any other error is a bug.
 
-import { type Coded, means, type Wording } from '@reknit/base/codes';
+import type { Coded, Wording } from '@reknit/base/codes';
 
 export type OperationErrorCode =
   /** The operation could not be done. */
@@ -29,13 +29,13 @@ export const unreachableError = (reason: string, cure: string): OperationError =
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 const VARIABLES = [
-  ['error.tls-authority', 'tls.ca from ETCDCTL_CACERT'],
-  ['error.tls-client-certificate', 'tls.cert and tls.key from ETCDCTL_CERT and ETCDCTL_KEY'],
+  [/TLS handshake failed: .*; .*tls\.ca/, 'tls.ca from ETCDCTL_CACERT'],
+  [/TLS handshake failed: .*; .*tls\.cert/, 'tls.cert and tls.key from ETCDCTL_CERT and ETCDCTL_KEY'],
 ] as const;
 
 /** The client's advice after a failed handshake names its options. A command takes these files from etcdctl's variables. */
 export function withVariableNames(text: string): string {
-  const [, source] = VARIABLES.find(([code]) => means({ text }, code)) ?? [];
+  const [, source] = VARIABLES.find(([advice]) => advice.test(text)) ?? [];
   return source === undefined ? text : `${text}; a command takes ${source}, or from the reknit.yaml of a cluster that runs here`;
 }
 

@@ -1,6 +1,5 @@
 // Lets the shards of a keyspace take writes again after the alarm NOSPACE.
 import { messageOf } from '@reknit/base';
-import { alarmsOf } from '@reknit/base/codes';
 import { compactHistory } from '@reknit/drivers';
 import { findCluster } from '../cluster/deployment/find-cluster.js';
 import { connectTo } from '../cluster/store/connections.js';
@@ -24,7 +23,7 @@ export async function disarmKeyspace(name: string, { compact, onDisarmed, ...acc
   const { id, shards } = await describeKeyspace(name, access);
   const troubled = shards.filter(({ error }) => error !== undefined);
   const disarmed = troubled
-    .filter((shard) => alarmsOf(shard).includes('NOSPACE') && !alarmsOf(shard).includes('CORRUPT'))
+    .filter(({ alarms = [] }) => alarms.includes('NOSPACE') && !alarms.includes('CORRUPT'))
     .map(({ index }) => index);
   for (const index of disarmed) {
     await using shard = connectTo(findCluster(access.endpoints), { keyspace: `${name}#${id}/${index}` });

@@ -1,7 +1,7 @@
 // Incidents about something that is no process, such as the backup or a lost host. The engine repairs nothing here: it pages a human, and resolves the
 // incident once the problem is over. The records have no diagnosis, so agents that know no such fault class read them too.
 
-import { codeAndValues, problemKindOf, type Said, said, say } from '@reknit/base/codes';
+import { codeAndValues, type Said, said, say } from '@reknit/base/codes';
 import { sayRootCause } from '../model/advice.js';
 import { shiftedFacts } from '../model/base-facts.js';
 import { amend, CONDITION_KINDS, enter, type Incident, isFinal, openIncident } from '../model/incident.js';
@@ -117,4 +117,4 @@ export class ProblemIncidents {
   }
 }
 
-const kindOf = ({ cause }: Incident): string => (cause.kind === 'root' ? problemKindOf(cause) : '');
+const kindOf = ({ cause }: Incident): string => (cause.kind === 'root' ? (cause.problem ?? '') : '');

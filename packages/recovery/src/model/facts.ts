@@ -1,7 +1,7 @@
 // The facts about one subject at one moment, as plain data. A diagnosis may rest on nothing else, and they are kept in
 // the incident so that it can be repeated. An unknown fact has a value of its own, never a default.
 
-import { endingOf, type Message, say } from '@reknit/base/codes';
+import { type Message, say } from '@reknit/base/codes';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
 import type { FaultName } from './fault-names.js';
 import type { Signal } from './signal.js';
@@ -13,8 +13,8 @@ export interface ExitMark {
   readonly at: number;
   /** `signal SIGTERM`, or `fatal: ` and a cause. */
   readonly reason: string;
-  /** `fatal`, or the name of the signal. Versions up to 0.4.0 leave it out. */
-  readonly ending?: string | undefined;
+  /** `fatal`, or the name of the signal. */
+  readonly ending: string;
 }
 
 /** An announcement that a subject is down on purpose until a given time. */
@@ -266,4 +266,4 @@ export const sayExit = (exit: ExitStatus | undefined): Message => {
 /** These signals ask a process to shut down, while others report or cause its failure. */
 const ORDERLY = new Set(['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT']);
 
-export const endedInOrder = (facts: Facts): boolean => ORDERLY.has(endingOf(facts.exitMark) ?? '');
+export const endedInOrder = (facts: Facts): boolean => ORDERLY.has(facts.exitMark?.ending ?? '');

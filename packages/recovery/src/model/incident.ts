@@ -5,7 +5,7 @@
 // `verifying → recovering` is progress, not a step back: a recurrence opens the next attempt.
 
 import { assert } from '@reknit/base';
-import { type Coded, codeAndValues, means, problemKindOf, type Said, TEXTS, textOf, type Wording } from '@reknit/base/codes';
+import { type Coded, codeAndValues, means, type Said, textOf, type Wording } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Action } from './actions.js';
 import type { BaseFact } from './base-facts.js';
@@ -15,9 +15,6 @@ import type { ExitStatus } from './facts.js';
 import type { HistorySample, RootCause } from './root-cause.js';
 
 export const INCIDENT_FORMAT = 1;
-
-/** Why an incident that was left to a human expires when its subject fails anew. */
-export const SUPERSEDED: string = TEXTS['incident.superseded'];
 
 /** The subject of the incidents about the backup. No instance has this name, because theirs end with a number. */
 export const BACKUP_SUBJECT = 'backup';
@@ -278,7 +275,7 @@ export function verdictOf(incident: Incident): string | undefined {
 export const CONDITION_KINDS = { outage: 'outage', other: 'condition' } as const;
 
 const isOfKind = ({ subject, cause }: Incident, kind: string): boolean =>
-  (subject === 'store' || subject.includes('/')) && cause.kind === 'root' && problemKindOf(cause) === kind;
+  (subject === 'store' || subject.includes('/')) && cause.kind === 'root' && cause.problem === kind;
 
 export const isAboutOutage = (incident: Incident): boolean => isOfKind(incident, CONDITION_KINDS.outage);
 

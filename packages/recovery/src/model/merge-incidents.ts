@@ -2,6 +2,7 @@
 // commutative and idempotent, and a late copy never takes a record back.
 import { assert, parseJson } from '@reknit/base';
 import { INCIDENT_FORMAT, type Incident, isFinal, isPhaseKind } from './incident.js';
+import { withCodes } from './old-incidents.js';
 
 /**
  * The result is positive if `left` is more advanced, and zero for the same change. If both are closed, the first closing
@@ -20,7 +21,7 @@ export const encodeIncident = (incident: Incident): string => JSON.stringify(inc
 /** Returns undefined unless the text is an incident of this format. It may come from a later version or from another program. */
 export function decodeIncident(text: string): Incident | undefined {
   const value = parseJson(text);
-  return isIncident(value) ? value : undefined;
+  return isIncident(value) ? withCodes(value) : undefined;
 }
 
 const isPhase = (value: unknown): boolean =>

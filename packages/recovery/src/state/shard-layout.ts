@@ -1,5 +1,5 @@
 // What the engine knows of the store's sharded keyspaces, and how it asks for that. Only Reknit's own members have any.
-import { alarmsOf, means } from '@reknit/base/codes';
+import { means } from '@reknit/base/codes';
 import type { DataLoss } from '../model/actions.js';
 import type { CallOptions, StoreClient } from '../model/store-client.js';
 
@@ -67,7 +67,7 @@ export const shardsIn = ({ keyspaces }: Pick<ShardLayout, 'keyspaces'>): readonl
     shards.map((shard) => ({ ...shard, name: `${name}/${shard.index}`, address: `${name}#${id}/${shard.index}`, replicas })),
   );
 
-export const hasAlarm = (shard: ShardState): boolean => alarmsOf(shard).length > 0;
+export const hasAlarm = ({ alarms = [] }: ShardState): boolean => alarms.length > 0;
 export const isDown = (shard: ShardState): boolean => shard.error !== undefined && !hasAlarm(shard);
 /** A shard refuses clients while it is filled from a backup. */
 export const isBeingRestored = ({ error = '', code }: Pick<ShardState, 'error' | 'code'>): boolean =>

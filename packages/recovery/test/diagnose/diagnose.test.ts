@@ -15,8 +15,8 @@ import {
 import { dead } from '../support/canonical-facts.js';
 
 const DEAD: Facts = { ...bareFacts('n1', 0), ...dead, health: 'silent' };
-const orderly = { bootId: 'b', pid: 7, at: 0, reason: 'signal SIGTERM' };
-const fatal = { bootId: 'b', pid: 7, at: 0, reason: 'fatal: the log could not be synced' };
+const orderly = { bootId: 'b', pid: 7, at: 0, ending: 'SIGTERM', reason: 'signal SIGTERM' };
+const fatal = { bootId: 'b', pid: 7, at: 0, ending: 'fatal', reason: 'fatal: the log could not be synced' };
 const mark = { until: 1000, by: 'operator' };
 
 const silence = (known: Partial<Silence>): Silence => ({

@@ -158,7 +158,7 @@ describe('a host', () => {
   it.each([
     ['is lost', LOST, 'down', undefined],
     ['has left', { hasLeft: true }, 'down', true],
-    ['runs an older agent', { report: undefined }, 'unknown', true],
+    ['has sent no readable report', { report: undefined }, 'unknown', true],
     ['was never heard', { report: undefined, ageMs: undefined }, 'unknown', undefined],
   ])('that %s is not ok', (_, more, state, expected) => {
     const condition = derive([host('a'), host('b', {}, more)])['host/b'];

@@ -46,7 +46,9 @@ test('a replica that cannot be observed is named with the cause', () => {
 
 test('a primary that refuses the password of the write check is not said to take no writes', () => {
   const term = { ...TERM, isVerified: false, refusesWrites: true };
-  expect(conditionWith({ term, problem: 'it refuses the password' }).reason).toContain('; no write can be verified;');
+  expect(
+    conditionWith({ term, problem: 'it refuses the password', coded: { problem: { code: 'error.password-refused' } } }).reason,
+  ).toContain('; no write can be verified;');
 });
 
 test('the lag of a replica includes what it has received but not replayed', () => {

@@ -147,7 +147,13 @@ const SITUATIONS: Readonly<Record<FaultName, Readonly<Record<string, Situation>>
     'A sync failed and ended the process: what was not synced was not acknowledged.': {
       ...dead,
       exit: { code: 1 },
-      exitMark: { bootId: 'b', pid: 7, at: NOW, reason: 'fatal: the write-ahead log cannot be written any more' },
+      exitMark: {
+        bootId: 'b',
+        pid: 7,
+        at: NOW,
+        ending: 'fatal',
+        reason: 'fatal: the write-ahead log cannot be written any more',
+      },
       is: 'crash',
     },
   },
@@ -353,7 +359,7 @@ const SITUATIONS: Readonly<Record<FaultName, Readonly<Record<string, Situation>>
     'An orderly end that nobody had announced.': {
       ...dead,
       exit: { code: 0 },
-      exitMark: { bootId: 'b', pid: 7, at: NOW, reason: 'signal SIGTERM' },
+      exitMark: { bootId: 'b', pid: 7, at: NOW, ending: 'SIGTERM', reason: 'signal SIGTERM' },
       is: 'crash',
     },
   },

@@ -459,6 +459,7 @@ function agentDriver(world: World, agent: Agent): Driver {
           bootId: process.bootId,
           pid: identity.pid,
           at: world.clock.wall(),
+          ending: 'SIGTERM',
           reason: 'signal SIGTERM',
         });
         world.end(identity.pid, { code: 0 });

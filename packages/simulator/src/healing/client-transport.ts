@@ -72,9 +72,7 @@ class Call implements PendingCall {
 }
 
 const outcomeOf = (answer: Uint8Array | Failure): CallOutcome =>
-  answer instanceof Uint8Array
-    ? { kind: 'response', message: answer }
-    : { kind: 'status', code: answer.code, message: answer.message };
+  answer instanceof Uint8Array ? { kind: 'response', message: answer } : { kind: 'status', ...answer };
 
 const BROKEN: CallOutcome = { kind: 'lost', cause: 'the connection broke' };
 const REFUSED: CallOutcome = { kind: 'unsent', cause: 'connection refused', detailCode: 'error.connection-refused' };

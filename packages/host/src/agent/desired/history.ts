@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
 import type { Change, Rollout, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/recovery/rollout';
+import { withRollbackCode } from '@reknit/recovery/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { type Release, withDeploy } from './releases.js';
@@ -49,10 +50,10 @@ export const historyPath = (configPath: string): string => join(dirname(configPa
 /** The oldest comes first. A missing or damaged file is an empty history. */
 export function readHistory(configPath: string): readonly Revision[] {
   const file = readJson(v.object({ revisions: ENTRIES }), () => readFileSync(historyPath(configPath), 'utf8'));
-  return file?.revisions.filter((each): each is Revision => v.is(REVISION, each)) ?? [];
+  return file?.revisions.filter((each): each is Revision => v.is(REVISION, each)).map(withRollbackCode) ?? [];
 }
 
-/** An older agent has stored none, or has dropped them. They then follow from the revisions that are left. */
+/** Versions up to 0.3.0 have stored none. They then follow from the revisions that are left. */
 export function readReleases(configPath: string): readonly Release[] {
   const file = readJson(v.object({ releases: ENTRIES }), () => readFileSync(historyPath(configPath), 'utf8'));
   const stored = file?.releases.filter((each): each is Release => v.is(RELEASE, each));

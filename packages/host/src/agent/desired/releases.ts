@@ -40,7 +40,7 @@ export function withDeploy(
   { components, revision, by, code, at, undoes }: Deploy,
 ): readonly Release[] {
   const user = by.replace(/ \(.*\)$/, '');
-  const withdrawn = undoes !== undefined ? { at } : isRollback({ by, code }) ? { by: user, at } : undefined;
+  const withdrawn = undoes !== undefined ? { at } : isRollback({ code }) ? { by: user, at } : undefined;
   const byName = new Map(components.filter(hasReleases).map((each) => [each.name, each]));
   return [...byName.values()].reduce((all, { name: component, cwd, release: path = cwd }) => {
     const own = all.filter((each) => each.component === component);

@@ -41,6 +41,6 @@ export {
   type RolloutRecord,
   type Step,
 } from './record.js';
-export { isRollback, pinned } from './releases.js';
+export { isRollback, pinned, withRollbackCode } from './releases.js';
 export { Steadiness, type Unsteady } from './steadiness.js';
 export { pauseOf } from './traffic.js';

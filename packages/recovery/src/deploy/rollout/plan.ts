@@ -175,7 +175,7 @@ export function admit(
   const active = isUnderWay(latest) ? latest : undefined;
   const leftOver = openSteps(active);
   const inherited = inheritedFrom(latest, declaration.components, view.rules);
-  const remains = { leftOver, ...inherited, sparesJobs: isRollback({ by, code }) };
+  const remains = { leftOver, ...inherited, sparesJobs: isRollback({ code }) };
   const { changes, drift, ...unconfirmed } = plan(view, record.declaration, declaration, scope, remains);
   const steps = withConfirmedLosses(unconfirmed.steps, confirm);
   if (active !== undefined && !dryRun) {

@@ -1,6 +1,6 @@
 // A program whose `cwd` leads through a link starts in whatever the link points to. So a declaration that must outlast a change of
 // that link, on the way back for example, gets the recorded target as its `cwd`.
-import { means } from '@reknit/base/codes';
+import { withCodeOfOldText } from '@reknit/base/codes';
 import type { Component, Declaration } from './components.js';
 import type { Rollout } from './record.js';
 
@@ -18,7 +18,13 @@ export function pinned<Declared extends Declaration>(old: Declared, later: Decla
 }
 
 /** Every version has marked a rollback in this way. */
-export const isRollback = ({ by, code }: Pick<Rollout, 'by' | 'code'>): boolean => means({ text: by, code }, 'revision.rollback');
+export const isRollback = ({ code }: Pick<Rollout, 'code'>): boolean => code === 'revision.rollback';
+
+/** Gives a stored rollout or revision its code. Versions up to 0.4.0 have marked a rollback only in `by`. */
+export function withRollbackCode<Stored extends Pick<Rollout, 'by' | 'code'>>(stored: Stored): Stored {
+  const { code } = withCodeOfOldText(stored, stored.by);
+  return code === stored.code ? stored : { ...stored, code };
+}
 
 /** A rollback orders no version of a job, and neither does a host that catches up after another one has had the job. */
 export const sparesSpentJob = (rollout: Rollout, { hosts = [] }: Component['policy']): boolean =>

@@ -4,19 +4,18 @@
 // A change alone is no evidence. It counts only if every exit in the series came after it and was the process's own:
 // being killed says nothing about its configuration.
 
-import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { Facts } from '../../model/facts.js';
 import type { FaultDefinition } from './fault-class.js';
 import { exitOnFullDisk, saying, storeAlarm } from './shared/current-signals.js';
-import { lastWordsAbout, memberRefusal } from './shared/member-reports.js';
+import { WRONG_FLAGS } from './shared/member-refusals.js';
+import { lastWordsAbout } from './shared/member-reports.js';
 import { ANNOUNCED, lastEnd, PROCESS_LIVES } from './shared/process.js';
 import { repeatedExits } from './shared/repeated-exits.js';
 
 /** Two equal exits may be chance, but a third one is not. */
 const ENDS_MIN = 3;
-
-const REFUSES = memberRefusal(['usage', 'protocol-differs', 'name-not-in-cluster', 'insecure-address'], OLD_REFUSALS.flags);
 
 const endsSinceChange = (f: Facts): number =>
   repeatedExits(f).filter(({ at }) => f.changedAt !== undefined && at >= f.changedAt).length;
@@ -34,7 +33,7 @@ export const CONFIG_ERROR: FaultDefinition = {
       means: 'no change of its command or configuration is known, and it reports no error in them',
       weight: 'rules-out',
       finding: (f) =>
-        f.changedAt === undefined && storeAlarm(f, 'config') === undefined && saying(f, REFUSES) === undefined
+        f.changedAt === undefined && storeAlarm(f, 'config') === undefined && saying(f, WRONG_FLAGS) === undefined
           ? 'nothing is known to have changed'
           : undefined,
     },
@@ -48,7 +47,7 @@ export const CONFIG_ERROR: FaultDefinition = {
         return alarm === undefined ? undefined : `it says: ${alarm.detail}`;
       },
     },
-    lastWordsAbout(4, 'it exited with a message that its flags are wrong', REFUSES),
+    lastWordsAbout(4, 'it exited with a message that its flags are wrong', WRONG_FLAGS),
     {
       id: 'ends-since-change',
       from: 'past ends',

@@ -1,14 +1,13 @@
 // Acknowledged data are damaged on this disk: a checksum failed in the middle of the log or in a stored record. Its peers
 // have good copies, so its data are set aside and fetched again. The log is never truncated.
 
-import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed, lastWordsAbout, memberRefusal } from './shared/member-reports.js';
+import { DAMAGED_DATA } from './shared/member-refusals.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 /** Matches the store members' messages, by text or by code. It must stay narrow, because a match leads to a rebuild. */
-const DAMAGED = memberRefusal(['log-damaged', 'data-directory-damaged'], OLD_REFUSALS.damaged);
-
 export const CORRUPTION: FaultDefinition = {
   name: 'corruption',
   title: TEXTS['fault.corruption'],
@@ -16,7 +15,7 @@ export const CORRUPTION: FaultDefinition = {
   scope: 'process',
   evidence: [
     alarmed(7, 'a checksum failed in acknowledged data', 'rot', 'corrupt'),
-    lastWordsAbout(4, 'it exited with a message that its log or its state is damaged', DAMAGED),
+    lastWordsAbout(4, 'it exited with a message that its log or its state is damaged', DAMAGED_DATA),
     {
       id: 'peers-damaged-too',
       from: 'neighbours',

@@ -1,12 +1,11 @@
 // A known member has an empty data directory, or somebody else's, because a disk was swapped, not mounted, or wiped. It
 // is a new replica whatever its name, and replaces the old one: it joins as a learner, catches up and becomes a voter.
 
-import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed, lastWordsAbout, memberRefusal } from './shared/member-reports.js';
-
-const FOREIGN = memberRefusal(['data-directory-foreign', 'cluster-already-initialised', 'not-admitted'], OLD_REFUSALS.foreign);
+import { FOREIGN_DATA } from './shared/member-refusals.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 export const DISK_LOST: FaultDefinition = {
   name: 'disk-lost',
@@ -15,7 +14,7 @@ export const DISK_LOST: FaultDefinition = {
   scope: 'host',
   evidence: [
     alarmed(7, 'the identity in its data directory has changed', 'wrong-directory'),
-    lastWordsAbout(4, 'it exited with a message that its data directory is not its own', FOREIGN),
+    lastWordsAbout(4, 'it exited with a message that its data directory is not its own', FOREIGN_DATA),
   ],
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['replace'], ['page']],

@@ -3,12 +3,11 @@
 //
 // A sync that failed is no lost write. It ends the process at once, and what was not synced was not acknowledged.
 
-import { OLD_REFUSALS, TEXTS } from '@reknit/base/codes';
+import { TEXTS } from '@reknit/base/codes';
 import { FULL_VERIFICATION } from '../../model/check.js';
 import type { FaultDefinition } from './fault-class.js';
-import { alarmed, lastWordsAbout, memberRefusal } from './shared/member-reports.js';
-
-const LOST = memberRefusal(['lost-write'], OLD_REFUSALS.lostWrite);
+import { ACKNOWLEDGED_WRITE_LOST } from './shared/member-refusals.js';
+import { alarmed, lastWordsAbout } from './shared/member-reports.js';
 
 export const LOST_WRITE: FaultDefinition = {
   name: 'lost-write',
@@ -17,7 +16,7 @@ export const LOST_WRITE: FaultDefinition = {
   scope: 'process',
   evidence: [
     alarmed(7, 'its log is behind what it acknowledged', 'lost-write'),
-    lastWordsAbout(4, 'it exited with a message that an acknowledged write is lost', LOST),
+    lastWordsAbout(4, 'it exited with a message that an acknowledged write is lost', ACKNOWLEDGED_WRITE_LOST),
   ],
   experiments: ['read-exit-journal', 'read-log'],
   ladder: [['rebuild'], ['replace'], ['page']],

@@ -34,7 +34,7 @@ export function lookedBeforeAction(step: Step, { run, isResumed, result: found }
 function orderUnlessRestrained(step: Step, run: StepRun): void {
   const restraint = reasonOf(step.whyNot(run.action), 'kill-switch', 'maintenance', 'observe');
   if (restraint === undefined) return repair.order(step, run);
-  record.endRun(step, 'interrupted', restraint.text);
+  record.endRun(step, 'interrupted', restraint);
   repair.goOn(step);
 }
 

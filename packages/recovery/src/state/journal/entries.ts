@@ -2,13 +2,14 @@
 // agent and its successor use the same fold, so both remember the same.
 
 import { type Millis, unreachable } from '@reknit/base';
-import type { Coded } from '@reknit/base/codes';
+import { type Coded, withCodeOfOldText } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BaseFact } from '../../model/base-facts.js';
 import type { ExitStatus, PastExit } from '../../model/facts.js';
 import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../../model/incident.js';
 import type { KeptFiles } from '../../model/kept-files.js';
 import { further, isIncident } from '../../model/merge-incidents.js';
+import { withCodes } from '../../model/old-incidents.js';
 import type { RootCause } from '../../model/root-cause.js';
 import type { RunRecord } from '../../model/run-record.js';
 import type { ModeMark } from './marks.js';
@@ -118,7 +119,7 @@ export type JournalEntry =
   | { readonly kind: 'mark'; readonly at: number; readonly subject: string; readonly mark: PlannedStopMark | null }
   /** This is written only after the wall clock was set. */
   | { readonly kind: 'clock'; readonly clock: ClockMemory }
-  /** The optional fields are unchanged if absent. They have no kinds of their own, so that older agents can read the line. */
+  /** The optional fields are unchanged if absent. */
   | {
       readonly kind: 'budget';
       readonly subject: string;
@@ -204,6 +205,12 @@ export const isJournalEntry = (value: unknown): value is JournalEntry =>
   'kind' in value &&
   KINDS.has(value.kind) &&
   (value.kind !== 'incident' || ('incident' in value && isIncident(value.incident)));
+
+/** Gives a line of a version up to 0.4.0 its codes. */
+export function withCodesOfEntry<Entry extends JournalEntry>(entry: Entry): Entry {
+  if (entry.kind === 'incident') return { ...entry, incident: withCodes(entry.incident) };
+  return entry.kind === 'halt' && entry.halt ? { ...entry, halt: withCodeOfOldText(entry.halt, entry.halt.reason) } : entry;
+}
 
 export interface SubjectMemory {
   readonly mark: PlannedStopMark | undefined;

@@ -8,7 +8,7 @@
 // The tail of the file is zeroes.
 import { crc32c, utf8Decode, utf8Encode } from '@reknit/base';
 import { DiskError, type DiskFile, type Runtime } from '@reknit/runtime';
-import { condense, emptyMemory, isJournalEntry, type JournalEntry, type Memory, remember } from './entries.js';
+import { condense, emptyMemory, isJournalEntry, type JournalEntry, type Memory, remember, withCodesOfEntry } from './entries.js';
 
 /** This holds hundreds of incidents. A condensed journal is a tenth of that. */
 const FILE_BYTES = 2 * 1024 * 1024;
@@ -283,7 +283,7 @@ function decodeLine(line: Uint8Array): (JournalEntry & { readonly line?: number 
     const value: unknown = JSON.parse(text);
     if (!isJournalEntry(value)) return undefined;
     // The remains of a number or a checksum show that this is no line of version 0.1.
-    return suffix === undefined && ('line' in value || 'crc32c' in value) ? undefined : value;
+    return suffix === undefined && ('line' in value || 'crc32c' in value) ? undefined : withCodesOfEntry(value);
   } catch {
     return undefined;
   }

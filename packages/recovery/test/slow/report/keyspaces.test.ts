@@ -65,7 +65,7 @@ describe('the condition of a keyspace', () => {
   });
 
   it('is down during a restore, which hides no outage of another shard', () => {
-    const filling = shard(0, 'm1 m2 m3', { error: 'being restored' });
+    const filling = shard(0, 'm1 m2 m3', { error: 'being restored', code: 'error.shard-restoring' });
     const { keyspace } = derive(seen([filling, WHOLE[1]]));
     expect(keyspace).toMatchObject({ state: 'down', reason: 'a restore has not finished in 1 of 2 shards (0)' });
     expect(keyspace).not.toHaveProperty('outage');
@@ -73,7 +73,7 @@ describe('the condition of a keyspace', () => {
   });
 
   it('says that writes are refused during an alarm', () => {
-    const { keyspace } = derive(seen([shard(0, 'm1 m2 m3', { error: 'alarm NOSPACE' })]));
+    const { keyspace } = derive(seen([shard(0, 'm1 m2 m3', { error: 'alarm NOSPACE', alarms: ['NOSPACE'] })]));
     expect(keyspace).toMatchObject({ state: 'degraded', refusesWrites: true });
   });
 

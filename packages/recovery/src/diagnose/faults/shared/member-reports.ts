@@ -26,7 +26,3 @@ export const lastWordsAbout = (weight: number, means: string, pattern: RegExp): 
     return words === undefined ? undefined : `it says "${words}"`;
   },
 });
-
-/** Matches the log line with which a member refuses to run. */
-export const memberRefusal = (codes: readonly string[], withoutCode: RegExp): RegExp =>
-  new RegExp(`"code":"(${codes.join('|')})"|${withoutCode.source}`);

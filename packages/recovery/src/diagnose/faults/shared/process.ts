@@ -1,6 +1,6 @@
 // The kernel's and the operator's statements about a process. They are proofs, which several classes weigh alike.
 
-import { endingOf, type Message, say } from '@reknit/base/codes';
+import { type Message, say } from '@reknit/base/codes';
 import { endedInOrder, type Facts, sayExit } from '../../../model/facts.js';
 import { type EvidenceRule, worded } from '../fault-class.js';
 import { LOOP_EXITS, repeatedExitCount } from './repeated-exits.js';
@@ -60,7 +60,7 @@ export const FATAL_MARK: EvidenceRule = {
   from: 'exit journal',
   means: 'its exit journal names a fatal cause',
   weight: 2,
-  finding: (f) => (endingOf(f.exitMark) === 'fatal' ? `its exit journal says "${f.exitMark?.reason}"` : undefined),
+  finding: (f) => (f.exitMark?.ending === 'fatal' ? `its exit journal says "${f.exitMark.reason}"` : undefined),
 };
 
 export const ORDERLY_EXIT: EvidenceRule = {
