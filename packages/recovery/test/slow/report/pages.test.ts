@@ -113,13 +113,14 @@ it('a host that stops everything does not report the instances of other hosts as
 });
 
 describe('a lost store', () => {
-  it('is one page for the fleet and for the service that it ends, and one more when it is back', async () => {
+  it('is one page for the fleet, whose service goes on, and one more when it is back', async () => {
     const { world, agents, within, loseStore, healthOn, pages } = await linkedFleet();
     expect(HOSTS.map(healthOn)).toEqual(['healthy', 'healthy', 'healthy']);
     loseStore();
     expect(await within(20_000)).toEqual([expect.stringMatching(/^a: store/)]);
     expect(pages[0].text).toMatch(/^the store is down: the etcd at http:\/\/etcd does not serve \(connection refused\)/);
-    expect(agents.get('b').engine.why().now.join()).toMatch(/the store is down.*web is down/);
+    const now = agents.get('b').engine.why().now.join();
+    expect([now.includes('the store is down'), now.includes('web is down')]).toEqual([true, false]);
     expect(await within(600_000)).toEqual([]);
     world.cutOff.clear();
     expect(await within(60_000)).toEqual([expect.stringMatching(/^a: resolved store/)]);
@@ -311,7 +312,7 @@ it('the incident of a condition can be acknowledged, and stays the only one', as
   ).toMatchObject({ by: 'ada' });
   expect(await within(60_000)).toEqual([]);
   const open = [...agents.values()].flatMap((agent) => agent.engine.status().open);
-  expect(open.map((each) => (isFence(each) ? 'fence' : each.subject)).sort()).toEqual(['fence', 'fence', 'fence', 'store']);
+  expect(open.map((each) => (isFence(each) ? 'fence' : each.subject)).sort()).toEqual(['store']);
 });
 
 async function pagedHost(options: object) {
