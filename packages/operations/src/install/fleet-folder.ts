@@ -18,6 +18,8 @@ import type { InitSettings, Machine } from '../machines/settings.js';
 import type { Login } from './ssh.js';
 
 export interface MachineFile {
+  /** What the folder has, if `content` adds to that. */
+  readonly inFolder?: Uint8Array;
   /** It is relative to the configuration directory. */
   readonly path: string;
   readonly content: Uint8Array;
@@ -85,7 +87,8 @@ export function readFleetFolder(
 export function withMountsOf(yaml: string, file: MachineFile, configDir: string): MachineFile {
   const read = file.path === UNIT ? parseReknitFile(yaml, configDir) : undefined;
   if (!read?.ok) return file;
-  return { ...file, content: Buffer.from(withMountOrder(Buffer.from(file.content).toString(), declaredDirectories(read.file))) };
+  const text = withMountOrder(Buffer.from(file.content).toString(), declaredDirectories(read.file));
+  return { ...file, inFolder: file.content, content: Buffer.from(text) };
 }
 
 /** Returns undefined if the file names a driver's module, which may exist only on the hosts. @throws OperationError */

@@ -157,5 +157,8 @@ export const isOfThisCluster = ({ files, facts }: InspectedMachine): boolean =>
   files.some(({ path, content }) => IDENTITY_FILES.includes(path) && facts.digests.get(path) === digestOf(content));
 
 /** Whether the host has this file with a content that did not come from the folder. */
-export const isEdited = ({ facts, copy }: InspectedMachine, path: string): boolean =>
-  facts.digests.has(path) && !facts.unedited.has(path) && !(path === YAML && facts.yaml === copy);
+export function isEdited({ facts, copy, files }: InspectedMachine, path: string): boolean {
+  const { inFolder } = files.find((each) => each.path === path) ?? {};
+  const isCopy = path === YAML ? facts.yaml === copy : inFolder !== undefined && facts.digests.get(path) === digestOf(inFolder);
+  return facts.digests.has(path) && !facts.unedited.has(path) && !isCopy;
+}
