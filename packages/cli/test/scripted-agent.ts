@@ -52,7 +52,9 @@ export async function scriptedAgent(dataDir: string, script: Script): Promise<vo
     async dispatch(sent) {
       const command = sent as Command;
       if (command.kind === 'subscribe') return { subscribed: true };
-      return command.kind === 'status' ? { ...idle, declaration: { revision: 1, sequence: 0 }, ...status } : await execute(command);
+      return command.kind === 'status'
+        ? { ...idle, declaration: { revision: 1, sequence: 0 }, ...status }
+        : await execute(command);
     },
   });
   onTestFinished(() => server.close());

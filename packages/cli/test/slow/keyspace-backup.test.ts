@@ -82,7 +82,7 @@ async function startBackup({ client, connect, memory }: Member, keepMs = 3_600_0
       await expect.poll(() => seen.at(-1)?.storedUntil ?? 0, PATIENTLY).toBeGreaterThan(now);
       return now;
     },
-    verify: async () => verifyKeyspaces({ ...work, live: client }, (await readCatalogue(storage)).branches[0].name),
+    verify: async () => verifyKeyspaces({ ...ON_NODE, ...work, live: client }, (await readCatalogue(storage)).branches[0].name),
   };
 }
 

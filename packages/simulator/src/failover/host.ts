@@ -102,7 +102,7 @@ export class Host {
     };
     const role = new RoleExecutor({
       ...{ clock, store: store.clientOf(caller), memory: this.memory, driver: () => driver },
-      level: { inUse: () => LEVEL, look: () => Promise.resolve(), requireFloor: () => Promise.resolve() },
+      level: { inUse: () => LEVEL, look: () => Promise.resolve(), hasReachedFloor: true, requireFloor: () => Promise.resolve() },
       watchdog: {
         hold: (_, until) => this.#armWatchdog(until),
         release: () => asEffect(() => void (this.#killAt = undefined)),

@@ -53,7 +53,7 @@ const NO_RESTORE = 'its driver cannot restore a backup';
 export interface RolePorts {
   readonly clock: Clock;
   readonly store: StoreClient;
-  readonly level: Pick<AgentsLevel, 'inUse' | 'look' | 'requireFloor'>;
+  readonly level: Pick<AgentsLevel, 'inUse' | 'look' | 'hasReachedFloor' | 'requireFloor'>;
   readonly watchdog: FencingWatchdog;
   readonly memory: RoleMemory;
   driver(): ReplicationDriver;
@@ -322,7 +322,7 @@ export class RoleExecutor {
     const { store, level } = this.#ports;
     // A new database begins with the features of the level, which may have risen a moment ago.
     if (this.#stored === undefined && level.inUse() < newestLevel()) await level.look(STORE_CALL);
-    await level.requireFloor(STORE_CALL);
+    if (!level.hasReachedFloor) await level.requireFloor(STORE_CALL);
     const keys = await store.listKeys('_system', rolePrefix(component), STORE_CALL);
     const revision = keys.find(({ key }) => key === recordKey(component))?.modRevision ?? 0;
     const isLeased = keys.some(({ key }) => key === leaseKey(component));
