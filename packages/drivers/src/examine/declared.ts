@@ -4,9 +4,11 @@ import { createHash } from 'node:crypto';
 import { basename, dirname, resolve } from 'node:path';
 import { addressesIn, type CauseFacts, canonicalAddress, socketsIn } from '@reknit/recovery/causes';
 import { guardedFs as fs } from '../files/guarded-fs.js';
-import type { Declaration, ManagedInstance } from '../process/managed-instance.js';
 import type { Variable } from '../process/secrets.js';
+import type { ExaminedInstance } from './examined-instance.js';
 import { isBelow, isKernelPath, type Mount, onMountOf } from './mounts.js';
+
+type Declaration = Pick<ExaminedInstance, 'component' | 'instance'>;
 
 const PATHS_MAX = 32;
 const ADDRESSES_MAX = 64;
@@ -100,7 +102,7 @@ export function addressesInFiles(texts: Iterable<string>): readonly string[] {
 
 /** The checksums are too short to identify a password. What the declaration varies by instance is left out. */
 export function settingsOf(
-  { instance, component, variables }: ManagedInstance,
+  { instance, component, variables }: ExaminedInstance,
   files: ReadonlyMap<string, string>,
 ): CauseFacts['settings'] {
   if (variables === undefined || component.replication !== undefined) return undefined;

@@ -3,10 +3,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
 import { CURRENT_MS, type DatabaseActivity, type DependencyFacts, isNearLimit } from '@reknit/recovery/causes';
 import { probedPort } from '../process/heartbeat.js';
-import type { ManagedInstance } from '../process/managed-instance.js';
 import { isFront } from '../proxy/proxy-component.js';
 import { learntAddressesOf } from './container-addresses.js';
 import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
+import type { ExaminedInstance } from './examined-instance.js';
 import { within } from './lanes.js';
 import type { Recorder } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -45,7 +45,7 @@ export function addressesOf(neighbour: Neighbour, caller: SubjectView): readonly
 /** Adds what the other instances of its program hold of a database that has no connections left. */
 export async function withSiblings(
   dependency: DependencyFacts,
-  own: ManagedInstance,
+  own: ExaminedInstance,
   all: readonly Neighbour[],
   sockets: readonly TcpSocket[],
 ): Promise<DependencyFacts> {
@@ -61,7 +61,7 @@ export async function withSiblings(
 }
 
 export function collectDependencies(
-  own: ManagedInstance,
+  own: ExaminedInstance,
   all: readonly Neighbour[],
   calls: Calls,
   stamp: () => number,

@@ -32,10 +32,8 @@ import {
 } from '@reknit/recovery/causes';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import { containerClientIn } from '../docker-run/command.js';
-import type { Logs } from '../process/logs.js';
-import type { ManagedInstance } from '../process/managed-instance.js';
+import type { ProcessInstance } from '../process/instantiate.js';
 import { isLiving, machineBoot, readText } from '../process/proc-table.js';
-import type { ProcessTrees } from '../process/process-trees.js';
 import type { Secrets } from '../process/secrets.js';
 import { componentBehind } from '../proxy/proxy-component.js';
 import { machineId, reachedAt } from './addresses.js';
@@ -45,6 +43,7 @@ import { declaredAddresses, declaredPaths } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
 import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { DiskTrends } from './disk-trends.js';
+import type { ExaminedInstance } from './examined-instance.js';
 import { recordingOf, secretsIn } from './finding-secrets.js';
 import { isJudgedByFiles } from './inspect-program.js';
 import { type Mount, readMounts } from './mounts.js';
@@ -61,13 +60,19 @@ const SLICE_MS: Millis = 5;
 /** A database has a process for each client. */
 const PROCESSES_MAX = 64;
 
+/** Tells which processes belong to each subject, beside its leader. */
+export interface KnownTrees {
+  readonly known: ReadonlyMap<string, { readonly cgroup: string | undefined; readonly seen: readonly ProcessIdentity[] }>;
+  readonly containers: { pidsOf(subject: string, client: ProcessIdentity): readonly number[] };
+}
+
 export interface ExaminerOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'log'>;
   readonly instruments: Instruments;
-  readonly bySubject: ReadonlyMap<string, ManagedInstance>;
+  readonly bySubject: ReadonlyMap<string, ExaminedInstance>;
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
-  readonly trees: ProcessTrees | undefined;
-  readonly logs: Logs;
+  readonly trees: KnownTrees | undefined;
+  readonly logs: { fileOf(instance: ProcessInstance): string };
   readonly secrets: Secrets;
 }
 

@@ -27,7 +27,7 @@ export async function inspectProgram(
   // Iterating over a set also visits what is added meanwhile, which finds all descendants.
   const pids = new Set(leader === undefined ? [] : [leader.pid]);
   for (const pid of pids) for (const each of all) if (each.parent === pid || each.group === pid) pids.add(each.pid);
-  const declared = [instance.cwd, ...declaredPaths({ instance, component, place })];
+  const declared = [instance.cwd, ...declaredPaths({ instance, component })];
   const { paths, isComplete } = await readOpenFiles({ pids: [...pids], declared });
   if (paths.length > 0) return { kind: 'seen', paths };
   const isKnown = isComplete && containerClientIn([instance.command, ...instance.args]) === undefined;

@@ -12,9 +12,8 @@ import {
   Rhythms,
   Trend,
 } from '@reknit/recovery/causes';
-import { digestOf } from '../process/change-history.js';
 import type { ProcessComponent } from '../process/component.js';
-import { ownOutputFrom } from '../process/managed-instance.js';
+import { digestOf } from '../process/run-settings.js';
 import { usageOfProcess } from '../process/usage.js';
 import { isFront } from '../proxy/proxy-component.js';
 import { ChangeLog, type Edit } from './change-log.js';
@@ -22,6 +21,7 @@ import { addressesInFiles, readDeclaredFiles } from './declared.js';
 import { countDescriptors } from './descriptors.js';
 import { type Disk, isOn } from './disk-trends.js';
 import { EditedFiles } from './edited-files.js';
+import { ownOutputFrom } from './examined-instance.js';
 import { Habits } from './habits.js';
 import { LogWatch } from './log-watch.js';
 import { errorsBetween, hostLoad, ProbeAnswers } from './measures.js';

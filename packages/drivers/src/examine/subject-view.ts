@@ -1,8 +1,8 @@
 // What the process driver tells the examiner about one instance.
 import type { Instruments, ProbeRecord, ProbeSpec } from '@reknit/recovery';
 import type { RecentChange } from '@reknit/recovery/causes';
-import type { ManagedInstance } from '../process/managed-instance.js';
 import type { Variable } from '../process/secrets.js';
+import type { ExaminedInstance } from './examined-instance.js';
 import { type Mount, readMounts } from './mounts.js';
 
 /** The network of a container. */
@@ -37,7 +37,7 @@ export interface OwnedView {
 
 export interface SubjectView {
   readonly owned?: OwnedView | undefined;
-  readonly managed: ManagedInstance;
+  readonly managed: ExaminedInstance;
   readonly logFile: string;
   /** Its living processes, the leader first. */
   pids(): readonly number[];

@@ -1,9 +1,10 @@
 // Reads what a node leaves on disk when it exits: the exit journal and the last line of its log.
 
-import { ownValue, utf8Decode } from '@reknit/base';
+import { ownValue } from '@reknit/base';
 import type { ExitMark, StoreAlarm } from '@reknit/recovery';
 import { type Disk, DiskError } from '@reknit/runtime';
 import * as v from 'valibot';
+import { readEnd } from '../files/read-end.js';
 import type { NodeAlarm } from './node-vitals.js';
 import { parseAs } from './parse-as.js';
 
@@ -111,21 +112,4 @@ const parseRefusal = (line: string) => (line.startsWith('{') ? parseAs(REFUSAL, 
 export function readLastLine(disk: Disk, logFile: string): string | undefined {
   const last = readEnd(disk, logFile, LOG_TAIL_BYTES)?.trimEnd().split('\n').at(-1);
   return last === '' ? undefined : last;
-}
-
-/** Returns the end of a file as text, or undefined if it cannot be read. */
-export function readEnd(disk: Disk, path: string, bytesMax: number): string | undefined {
-  try {
-    const file = disk.open(path, 'read');
-    try {
-      const size = file.size();
-      const length = Math.min(size, bytesMax);
-      return utf8Decode(file.read(size - length, length));
-    } finally {
-      file.close();
-    }
-  } catch (error) {
-    if (error instanceof DiskError) return undefined;
-    throw error;
-  }
 }

@@ -5,7 +5,7 @@ import type { ClusterSecret, Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
 import type { Effort, Instruments, Seen } from '@reknit/recovery';
 import { type HttpAnswer, type HttpQuestion, httpAsk } from '../probes/http-request.js';
-import { createInstruments } from '../probes/instruments.js';
+import { measuringRoom } from '../probes/room.js';
 import type { ClusterTls, TlsFiles } from './cluster-tls.js';
 import { findPidByLaunch } from './find-launched.js';
 import { type HttpOutcome, httpGet, type RequestHeaders, tlsOptionsOf } from './http-get.js';
@@ -46,7 +46,7 @@ export const createNodePlatform = (tls?: ClusterTls): NodePlatform => ({
   stream: (url, handlers, headers) => httpLines(url, handlers, tls, headers),
   ask: (question) => httpAsk({ ...question, tls: tlsOptionsOf(tls) }),
   ...(tls === undefined ? {} : { tls: tls.files }),
-  room: createInstruments().room,
+  room: measuringRoom(),
   findPidByLaunch,
   readEffort,
   lookAt,

@@ -9,8 +9,8 @@ import type { Millis } from '@reknit/base';
 import type { ActOutcome, Foresight, Order } from '@reknit/recovery';
 import type { Disk } from '@reknit/runtime';
 import * as v from 'valibot';
+import { readEnd } from '../files/read-end.js';
 import type { MemberAddress } from './clients.js';
-import { readEnd } from './exit-files.js';
 import type { NodePlatform } from './node-platform.js';
 import { parseAs } from './parse-as.js';
 

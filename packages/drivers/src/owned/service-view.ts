@@ -1,10 +1,10 @@
 // Shows an owned service to the examiner: its declaration is the owner's, and its files and sockets are those that its processes see.
 import { portOf } from '@reknit/recovery/causes';
 import { isWildcard, reachedAt } from '../examine/addresses.js';
+import type { ExaminedInstance } from '../examine/examined-instance.js';
 import { type Mount, mountOf, readMounts } from '../examine/mounts.js';
 import type { OwnNetwork } from '../examine/subject-view.js';
 import type { ServiceDeclaration } from '../owners/owner.js';
-import type { ManagedInstance } from '../process/managed-instance.js';
 import { readLink } from '../process/proc-table.js';
 import type { ServiceName } from './standing.js';
 
@@ -14,10 +14,10 @@ const unnamedSettingsOf = (unit: string, words: readonly string[]): readonly str
 
 /** Returns the instance as if Reknit had started what the owner declares. */
 export function asDeclaredByOwner(
-  managed: ManagedInstance,
+  managed: ExaminedInstance,
   { kind, name }: ServiceName,
   { command: words, cwd = '/', env, user, files, image, unreadEnvFiles, memoryLimitBytes }: ServiceDeclaration,
-): ManagedInstance {
+): ExaminedInstance {
   const [command = '', ...args] = words;
   // The accounts of a container are not those of this machine.
   const account = kind === 'unit' || /^\d+(?::|$)/.test(user ?? '') ? user?.split(':')[0] : undefined;

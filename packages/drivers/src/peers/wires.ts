@@ -1,5 +1,7 @@
 // The little that a tunnel knows of the protocols of PostgreSQL and Redis: the first message of a client, and the form of an error.
-import { REPLICATION_USER } from '../postgres/names.js';
+
+/** The user as which a PostgreSQL replica logs in to its primary. */
+export const REPLICATION_USER = 'reknit_replication';
 
 /** It begins each error that says that the way between two tunnels is closed. */
 export const NO_TUNNEL = 'no tunnel to';

@@ -2,8 +2,9 @@
 import { createHash } from 'node:crypto';
 import type { Peer } from '@reknit/recovery';
 
+export { REPLICATION_USER } from '../peers/wires.js';
+
 export const SUPERUSER = 'postgres';
-export const REPLICATION_USER = 'reknit_replication';
 /** A superuser without a password, which only the agent's socket admits. */
 export const AGENT_USER = 'reknit_agent';
 export const SLOT_PREFIX = 'reknit_';

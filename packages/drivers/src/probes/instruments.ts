@@ -1,6 +1,5 @@
 // Implements the detectors' `Instruments` on Node.js.
 
-import { statfs } from 'node:fs/promises';
 import { createRedactor } from '@reknit/base';
 import type { Instruments, ProbeSpec } from '@reknit/recovery';
 import type { Logger } from '@reknit/runtime';
@@ -9,6 +8,7 @@ import type { Inherit } from '../process/inherited-variables.js';
 import { askProbe } from './ask-probe.js';
 import { createLogTail } from './log-tail.js';
 import { recordingProbes } from './probe-records.js';
+import { measuringRoom } from './room.js';
 import { scrape } from './scrape.js';
 
 /** @param log is told when the code of a kind starts and stops failing */
@@ -41,20 +41,5 @@ function reportingSkips(log: Logger | undefined, inherit: Inherit | undefined): 
       if (isNew) log?.log('warn', `${name}: ${failures.get(name)}`, { subject });
       return answer;
     },
-  };
-}
-
-/**
- * Measures the free space of a file system. A call that hangs, as on a dead network file system, holds one of libuv's four threads,
- * so it is never repeated while it lasts.
- */
-function measuringRoom(): Instruments['room'] {
-  const inFlight = new Set<string>();
-  return async (path) => {
-    if (inFlight.has(path)) return undefined;
-    inFlight.add(path);
-    const stats = await statfs(path).catch(() => undefined);
-    inFlight.delete(path);
-    return stats && { freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize };
   };
 }

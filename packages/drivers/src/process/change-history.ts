@@ -3,7 +3,7 @@
 //
 // Only settings that have once been ready are kept as a target. A declaration that never ran well is forgotten at the
 // next one, so that a roll-back after two mistakes in a row still ends at what worked.
-import { createHash } from 'node:crypto';
+
 import { attempt } from '@reknit/base';
 import { steadyStamp, wallSkew } from '@reknit/recovery';
 import type { Clock, Disk } from '@reknit/runtime';
@@ -12,12 +12,10 @@ import { isFront } from '../proxy/proxy-component.js';
 import { changedFields } from './changed-fields.js';
 import type { ProcessComponent } from './component.js';
 import type { ProcessPlatform } from './process-platform.js';
+import { digestOf, type RunSettings, runSettingsOf } from './run-settings.js';
 import { keep, readStateFile, recordWith } from './state-file.js';
 
 const KEPT = recordWith<Kept>({ declared: v.string() });
-
-/** The settings that decide how the program runs. Ports, probes and policies are left out: a roll-back must not undo them. */
-type RunSettings = Pick<ProcessComponent, 'command' | 'cwd' | 'env'>;
 
 interface Kept {
   /** The digest of the declaration that is in force. */
@@ -131,7 +129,7 @@ export class ChangeHistory {
   ready(settingsDigest: string | undefined): void {
     const { sound } = this.#kept;
     if (settingsDigest !== this.settingsDigest || (sound !== undefined && digestOf(sound) === settingsDigest)) return;
-    this.#write({ ...this.#kept, sound: wayOf(this.component) });
+    this.#write({ ...this.#kept, sound: runSettingsOf(this.component) });
   }
 
   /** A rollout has verified the declaration and the files as they are now. Throws DiskError. */
@@ -139,7 +137,7 @@ export class ChangeHistory {
     const { changedAt: _, ...kept } = this.#kept;
     if (kept.isRolledBack === true || this.changedAt === undefined) return;
     const files = Object.fromEntries(filesReadBy(this.#component).map((path) => [path, this.#options.modifiedAt(path)]));
-    this.#write({ ...kept, files, sound: wayOf(this.#component) });
+    this.#write({ ...kept, files, sound: runSettingsOf(this.#component) });
   }
 
   /** Calling this again has no further effect. */
@@ -157,9 +155,3 @@ const hasLinkMoved = ({ undoneRelease }: Kept, { release }: ProcessComponent): b
   undoneRelease !== undefined && undoneRelease !== release;
 
 const filesReadBy = ({ config, envFiles = [] }: ProcessComponent): readonly string[] => [...config, ...envFiles];
-
-const wayOf = ({ command, cwd, env }: RunSettings): RunSettings => ({ command, cwd, env });
-export const digestOf = (way: RunSettings): string =>
-  createHash('sha256')
-    .update(JSON.stringify(wayOf(way)))
-    .digest('hex');

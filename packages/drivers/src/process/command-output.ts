@@ -6,7 +6,7 @@ import { closeSync, openSync, statSync, truncateSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { attempt } from '@reknit/base';
 import type { Disk } from '@reknit/runtime';
-import { readEnd } from '../node/exit-files.js';
+import { readEnd } from '../files/read-end.js';
 import { LAST_BYTES_MAX, linesOf, shownLines } from './last-output.js';
 
 const BYTES_MAX = 1024 * 1024;

@@ -13,11 +13,11 @@ import { goneWithin } from '../gone-within.js';
 import { CommandOutput } from './command-output.js';
 import { CommandRecords, type RunningCommand } from './command-records.js';
 import type { DeclaredCommand } from './component.js';
-import { KILL_GRACE_MS } from './end-process.js';
 import { tellingLines } from './last-output.js';
 import { type Launch, spawnAs } from './launch.js';
 import { COMMAND_VARIABLE } from './owner-variables.js';
 import type { Group, ProcessGroups } from './process-group.js';
+import { KILL_GRACE_MS } from './process-group.js';
 
 /** How often the time limit and the size of the output are looked at. */
 const POLL_MS: Millis = 25;

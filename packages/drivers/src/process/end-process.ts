@@ -1,14 +1,13 @@
 // Ends all processes of an instance and waits until the kernel confirms it: a worker that is left would keep the port.
+
 import type { Millis } from '@reknit/base';
 import type { ExitStatus, FenceOutcome, StopOutcome } from '@reknit/recovery';
 import type { Clock } from '@reknit/runtime';
 import { goneWithin } from '../gone-within.js';
 import type { ProcessComponent } from './component.js';
 import type { Group, ProcessGroups } from './process-group.js';
+import { KILL_GRACE_MS } from './process-group.js';
 import type { ProcessTrees } from './process-trees.js';
-
-/** A killed process that still exists after this time is stuck in the kernel, which needs a human. */
-export const KILL_GRACE_MS: Millis = 5000;
 
 export interface GroupHost {
   readonly clock: Clock;

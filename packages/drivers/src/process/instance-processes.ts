@@ -5,9 +5,10 @@
 // record the oldest group leader is taken. The leftovers of a dead incarnation are killed before the next one begins.
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { LAUNCH_VARIABLE } from '../node/find-launched.js';
-import { type InstanceGroup, KILL_GRACE_MS } from './end-process.js';
+import type { InstanceGroup } from './end-process.js';
 import { OWNER_VARIABLE, ownerMark, SETTINGS_VARIABLE } from './owner-variables.js';
 import type { MarkedProcess, ProcessGroups } from './process-group.js';
+import { KILL_GRACE_MS } from './process-group.js';
 import type { ProcessTrees } from './process-trees.js';
 import type { Tree } from './tree-processes.js';
 

@@ -9,6 +9,7 @@ import type { InstanceDrift } from '@reknit/recovery/rollout';
 import { DiskError, type ProcessIdentity, type Runtime } from '@reknit/runtime';
 import * as v from 'valibot';
 import { PathNotices } from '../examine/closed-paths.js';
+import { ownOutputFrom } from '../examine/examined-instance.js';
 import { LIST_VARIABLE, listPathOf, pathsFileOf, receiptPathOf } from '../proxy/instance-list.js';
 import { PATHS_VARIABLE } from '../proxy/paths.js';
 import { RECORD_VARIABLE } from '../proxy/peers.js';
@@ -24,7 +25,7 @@ import {
   type TakenVariables,
 } from './database-passwords.js';
 import type { InstanceSlot } from './instantiate.js';
-import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration, ownOutputFrom } from './managed-instance.js';
+import { type Declaration, declarationAt, type ManagedInstance, nextDeclaration } from './managed-instance.js';
 import { PortAssignments } from './port-assignments.js';
 import type { ProcessPlatform } from './process-platform.js';
 import { keep, PROCESS, readStateFile, recordWith } from './state-file.js';

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import type { TailPosition } from '@reknit/recovery';
 import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import { UnsafePath } from '../files/pinned-path.js';
-import { readEnd } from '../node/exit-files.js';
+import { readEnd } from '../files/read-end.js';
 import { resolveAccount } from './accounts.js';
 import type { Variables } from './env-file.js';
 import type { ProcessInstance } from './instantiate.js';

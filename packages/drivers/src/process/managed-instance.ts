@@ -1,14 +1,15 @@
 // The driver's state for one instance: what is declared, what it was started with, and how far its current incarnation
 // has come.
-import type { TailPosition } from '@reknit/recovery';
+
 import type { ProcessIdentity } from '@reknit/runtime';
+import type { ExaminedInstance } from '../examine/examined-instance.js';
 import type { ChangeHistory } from './change-history.js';
 import type { ProcessComponent } from './component.js';
 import type { TakenVariables } from './database-passwords.js';
 import { type InstanceSlot, instantiate, type ProcessInstance } from './instantiate.js';
 import type { PortAssignments } from './port-assignments.js';
 
-export interface ManagedInstance {
+export interface ManagedInstance extends ExaminedInstance {
   /** The newest declaration. Like the port assignments, it is shared by all instances of a component. */
   changes: ChangeHistory;
   assignments: PortAssignments;
@@ -30,22 +31,14 @@ export interface ManagedInstance {
     /** It is a proxy or a sentinel that takes up changed peers. One that an older version has started does not. */
     readonly followsPeers?: boolean | undefined;
   };
-  /** The variables that this agent gave its latest process, beside its own. */
-  variables?: Readonly<Record<string, string>>;
   /** The boot id that the detectors are watching. */
   watched: string | undefined;
-  /** The position at which the current incarnation's output begins. */
-  outputFrom: TailPosition | undefined;
-  /** The same for the last process of an earlier agent. Detectors do not use it, as they would judge old lines again. */
-  readonly earlierOutputFrom?: TailPosition | undefined;
   /** Why the current incarnation was last found not ready. */
   notReady?: string | undefined;
   /** It was last found not ready although it accepts HTTP requests. */
   isAnsweringBadly?: boolean;
   /** The sockets that listened on its port before the current incarnation began. */
   earlierListeners?: readonly string[];
-  /** The last incarnation exited with code 0 and left processes behind, as a program does that turns itself into a daemon. */
-  hasDaemonised?: boolean;
 }
 
 export type Declaration = Pick<ManagedInstance, 'component' | 'place' | 'instance'>;
@@ -65,7 +58,3 @@ export function nextDeclaration(managed: ManagedInstance): Declaration {
 export function takeNextDeclaration(managed: ManagedInstance): void {
   Object.assign(managed, nextDeclaration(managed));
 }
-
-/** What its log has before this position was written by other processes. */
-export const ownOutputFrom = (managed: ManagedInstance): TailPosition | undefined =>
-  managed.outputFrom ?? managed.earlierOutputFrom;

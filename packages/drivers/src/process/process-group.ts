@@ -3,9 +3,13 @@
 //
 // The kernel counts zombies as part of the group until they are reaped. They hold nothing, so this file ignores them.
 
+import type { Millis } from '@reknit/base';
 import { attempt } from '@reknit/base';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { entryOf, environmentOf, listPids, meansOtherFile } from './proc-table.js';
+
+/** A killed process that still exists after this time is stuck in the kernel, which needs a human. */
+export const KILL_GRACE_MS: Millis = 5000;
 
 /** The mark in the environment tells the group's processes from unrelated ones that were given the same id later. */
 export interface Group {

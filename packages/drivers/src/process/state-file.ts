@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { readJson } from '@reknit/base';
 import { type Disk, replaceFile } from '@reknit/runtime';
 import * as v from 'valibot';
-import { readEnd } from '../node/exit-files.js';
+import { readEnd } from '../files/read-end.js';
 
 export const readStateFile = <Value>(disk: Disk, path: string, schema: v.GenericSchema<unknown, Value>): Value | undefined =>
   readJson(schema, () => readEnd(disk, path, Number.POSITIVE_INFINITY));

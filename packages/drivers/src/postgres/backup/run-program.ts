@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { attempt, formatDuration, type Millis } from '@reknit/base';
 import type { Call } from '@reknit/recovery';
-import { KILL_GRACE_MS } from '../../process/end-process.js';
+import { KILL_GRACE_MS } from '../../process/process-group.js';
 import { NoAnswer } from '../session.js';
 import type { Site } from '../site.js';
 
