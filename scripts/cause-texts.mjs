@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { parseAst } from 'rolldown/parseAst';
 
-const CATALOGUE = new URL('../packages/recovery/src/diagnose/causes/catalogue/', import.meta.url);
+const CATALOGUE = new URL('../packages/recovery/diagnosis/src/diagnose/causes/catalogue/', import.meta.url);
 export const CAUSE_TEXTS_FILE = new URL('../packages/base/src/generated/cause-texts.ts', import.meta.url);
 
 const textsIn = (file) =>

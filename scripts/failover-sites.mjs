@@ -18,7 +18,7 @@ const INIT = ['sh', '-c', '"$@"; exit $?', 'sh'];
 
 /** Fencing is switched off by these edits to a bundle, so the product needs no switch for it. Each text must occur exactly once. */
 const WITHOUT_FENCING = ['AGENT_KILLS_AT = 0.7;', 'WATCHDOG_KILLS_AT = 0.85;'].map((find) => ({
-  file: 'packages/recovery/dist/state/promises.js',
+  file: 'packages/recovery/model/dist/state/promises.js',
   find,
   replace: find.replace(/[\d.]+;/, '1000;'),
 }));

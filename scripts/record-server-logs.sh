@@ -1,5 +1,5 @@
 #!/bin/bash
-# Records what ten real servers log when they start, stop and recover from SIGKILL, for packages/drivers/test/server-logs.test.ts.
+# Records what ten real servers log when they start, stop and recover from SIGKILL, for packages/drivers/examine/test/server-logs.test.ts.
 # Usage, as root on Debian: scripts/record-server-logs.sh [SERVER...]
 # Needs: apache2-bin curl etcd-client etcd-server gunicorn haproxy mariadb-client-core mariadb-server-core nginx pgbouncer postgresql prometheus redis-server
 set -euo pipefail

@@ -14,7 +14,7 @@ const FILES = {
       ['HostReport', 'report/health/evidence.ts', '@reknit/recovery'],
       ['MemberEvidence', 'report/health/evidence.ts', '@reknit/recovery'],
       ['UpstreamsMemory', 'fleet/upstreams/contract.ts', '@reknit/recovery'],
-      ['Testimony', 'diagnose/chain/testimony.ts', '@reknit/recovery/causes'],
+      ['Testimony', 'diagnose/chain/testimony.ts', '@reknit/diagnosis/causes'],
     ],
     given: {
       Name: 'text',

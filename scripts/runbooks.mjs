@@ -38,7 +38,7 @@ export function withClass(page, fault) {
   return page.slice(0, begin) + renderClass(fault) + page.slice(end + END.length);
 }
 
-/** Renders docs/runbooks/root-causes.md. @param {typeof import('@reknit/recovery/causes').CAUSES} causes */
+/** Renders docs/runbooks/root-causes.md. @param {typeof import('@reknit/diagnosis/causes').CAUSES} causes */
 export function renderCauses(causes) {
   /** Messages set a command off with two spaces. @param {string} text */
   const withCode = (text) => text.replace(/ {2}(.+?)(?: {2}|$)/g, ' `$1` ').trim();
@@ -62,7 +62,7 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
     const file = pageOf(fault.name);
     writeFileSync(file, withClass(readFileSync(file, 'utf8'), fault));
   }
-  const { CAUSES } = await import('@reknit/recovery/causes');
+  const { CAUSES } = await import('@reknit/diagnosis/causes');
   writeFileSync(pageOf('root-causes'), renderCauses(CAUSES));
   console.log(`${CATALOGUE.length} runbooks written`);
 }

@@ -19,7 +19,7 @@ test('each rule of purity can be broken: the linter refuses it in a pure package
     'b.ts': "import { a } from './circle.js';\nexport const b = (): number => a();",
   };
   const purity = ['noRestrictedGlobals', 'noJsRestrictedProperties', 'noNodejsModules', 'noRestrictedImports'];
-  expect(lint('packages/wal/src', broken)).toEqual(
+  expect(lint('packages/store/wal/src', broken)).toEqual(
     expect.arrayContaining([...purity, 'noUndeclaredDependencies', 'noImportCycles']),
   );
   expect(lint('packages/runtime/src/node', broken).filter((rule) => purity.includes(rule))).toEqual([]);

@@ -2,12 +2,13 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createNodeDriver } from '@reknit/drivers';
-import { ACTIONS, CATALOGUE } from '@reknit/recovery';
-import { CAUSES } from '@reknit/recovery/causes';
+import { CATALOGUE } from '@reknit/diagnosis';
+import { CAUSES } from '@reknit/diagnosis/causes';
+import { createNodeDriver } from '@reknit/members';
+import { ACTIONS } from '@reknit/model';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
-import { PROBLEM_KINDS } from '../packages/recovery/src/databases/backup/problem-kinds.js';
+import { PROBLEM_KINDS } from '../packages/recovery/failover/src/backup/problem-kinds.js';
 import { renderCauses, renderClass } from '../scripts/runbooks.mjs';
 
 const root = join(import.meta.dirname, '..');

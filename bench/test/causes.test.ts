@@ -1,7 +1,7 @@
 // Replays the facts that real runs of the benchmark of root causes have recorded.
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { baseFactsOf, CAUSES, type CauseFacts, findRootCause } from '@reknit/recovery/causes';
+import { baseFactsOf, CAUSES, type CauseFacts, findRootCause } from '@reknit/diagnosis/causes';
 import { expect, test } from 'vitest';
 import { newErrorsIn, omissionsIn } from '../src/causes/base-check.js';
 import { SETS } from '../src/causes/sets.js';

@@ -1,5 +1,5 @@
 // Turns recorded facts into those of an examination that has run out of time.
-import type { CauseFacts } from '@reknit/recovery/causes';
+import type { CauseFacts } from '@reknit/diagnosis/causes';
 
 const PROCESSES = { process: undefined, host: undefined };
 const FILES = { paths: [], disks: [], changes: [] };

@@ -1,5 +1,5 @@
 // What a person would have read in the log of a recorded examination.
-import type { CauseFacts } from '@reknit/recovery/causes';
+import type { CauseFacts } from '@reknit/diagnosis/causes';
 
 /** Returns the message of its newest error, if it has one. A status in an access log is no message. */
 export const newestErrorIn = ({ errors }: CauseFacts): readonly string[] =>

@@ -48,7 +48,7 @@ function describeTest(test, read) {
 
 /**
  * A test is near a changed file if it imports that file, is in its package, or is named after it or one of its folders:
- * tests/peers/postgres-backup.test.ts is near packages/drivers/src/postgres/backup/restore.ts by two names.
+ * tests/peers/postgres-backup.test.ts is near packages/drivers/postgres/src/backup/restore.ts by two names.
  * @param tests the files to choose from
  * @param changed the changed files; the first ones win a tie
  * @returns the changed tests, and then the near ones, the nearest first

@@ -1,6 +1,6 @@
 // The rule of the soak: an acknowledged write that still lay on some disk is served, or lies in a kept copy about which somebody was
 // paged, or falls within a declared or approved loss.
-import type { Page } from '@reknit/recovery';
+import type { Page } from '@reknit/diagnosis';
 
 /** What one host's disk held after the mishap. */
 export interface Disk {

@@ -1,7 +1,8 @@
 // Three hosts with a `reknit up --host` each, which keep one kind of data on mounted volumes.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Page, ReplicationMode } from '@reknit/recovery';
+import type { Page } from '@reknit/diagnosis';
+import type { ReplicationMode } from '@reknit/model';
 import { DATABASES } from '../failover/databases.js';
 import { HOSTS, type Host, Machines } from '../failover/machines.js';
 import { Reknit } from '../failover/systems/reknit.js';

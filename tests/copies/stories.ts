@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readlinkSync, rmSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CopyState } from '@reknit/recovery';
+import type { CopyState } from '@reknit/engine';
 import { DATABASES, PASSWORD } from '../failover/databases.js';
 import { HOSTS, type Host } from '../failover/machines.js';
 import { AGENT } from '../failover/systems/reknit.js';

@@ -1,7 +1,7 @@
 // What `up -d` leaves behind, and what that does for the agent, on real processes.
 import { readFileSync } from 'node:fs';
 import { describe } from 'vitest';
-import { childrenOf, readProcFile } from '../../packages/drivers/src/process/proc-table.js';
+import { childrenOf, readProcFile } from '../../packages/drivers/linux/src/processes/proc-table.js';
 import { type ApplySite, test } from '../support/apply-site.js';
 
 const detach = (site: ApplySite) => site.command('up', '-d', '-f', 'reknit.yaml', '--data', site.path('.reknit'));

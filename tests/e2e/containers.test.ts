@@ -1,9 +1,9 @@
 // The processes of a container are in the host's process table, and may name the same paths as the host's own.
 import { mkdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { markedIn } from '../../packages/drivers/src/process/instance-processes.js';
-import { createProcessGroups } from '../../packages/drivers/src/process/process-group.js';
-import { serversIn } from '../../packages/drivers/src/redis/other-server.js';
+import { createProcessGroups } from '../../packages/drivers/linux/src/processes/process-group.js';
+import { markedIn } from '../../packages/drivers/programs/src/process/instance-processes.js';
+import { serversIn } from '../../packages/drivers/redis/src/other-server.js';
 import { createNodeProcesses } from '../../packages/runtime/src/node/index.js';
 import { useBench } from '../support/reknit-command.js';
 

@@ -1,7 +1,7 @@
 // The driver of examples/custom-driver under `reknit up`, with real processes.
 import { cpSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { test as base, describe, vi } from 'vitest';
 import { type Applied, ApplySite } from '../support/apply-site.js';
 import type { Running } from '../support/reknit-command.js';

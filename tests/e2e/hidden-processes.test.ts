@@ -1,7 +1,7 @@
 // With `hidepid`, /proc hides the processes of other users.
 import { chmodSync } from 'node:fs';
 import { expect } from 'vitest';
-import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
+import { entryOf } from '../../packages/drivers/linux/src/processes/proc-table.js';
 import { test } from '../support/apply-site.js';
 import { COMMAND_PACE, LAUNCHER } from '../support/reknit-command.js';
 

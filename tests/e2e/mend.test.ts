@@ -1,5 +1,5 @@
 // What operators do beside restarting, with real processes: compare replicas, have a node's data anew, approve and reject plans.
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { requireShape } from '../support/json-shapes.js';
 import { expectFailure, killQuietly, useBenchForEach } from '../support/reknit-command.js';

@@ -1,9 +1,9 @@
 // What the person on call gets: a page, the incident in ten lines, a command that works, and word of the end.
 import { rmSync } from 'node:fs';
 import { hostname } from 'node:os';
-import type { HumanPage } from '@reknit/recovery';
+import type { HumanPage } from '@reknit/model';
 import { expect, test } from 'vitest';
-import { selfSigned } from '../../packages/drivers/test/support/certificate.js';
+import { selfSigned } from '../../packages/drivers/programs/test/support/certificate.js';
 import { freePortBlock } from '../support/ports.js';
 import { useBench } from '../support/reknit-command.js';
 

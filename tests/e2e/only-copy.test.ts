@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { freePortBlock } from '../support/ports.js';
 import { isRoot } from '../support/postgres-servers.js';
 import { OPEN_REDIS } from '../support/redis-choices.js';

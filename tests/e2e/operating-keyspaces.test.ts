@@ -1,8 +1,10 @@
 // Sharded keyspaces under an agent, with real processes.
 import { rmSync } from 'node:fs';
+import type { HealthCondition } from '@reknit/health';
+import type { Incident } from '@reknit/model';
+import type { ReplicaComparison } from '@reknit/repair';
 import { beforeEach, expect, test } from 'vitest';
 import { createClient } from '../../packages/client/src/index.js';
-import type { HealthCondition, Incident, ReplicaComparison } from '../../packages/recovery/src/index.js';
 import { requireShape } from '../support/json-shapes.js';
 import { freePortBlock } from '../support/ports.js';
 import { expectFailure, useBenchForEach } from '../support/reknit-command.js';

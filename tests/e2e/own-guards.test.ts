@@ -2,7 +2,7 @@
 
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { describe } from 'vitest';
-import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
+import { entryOf } from '../../packages/drivers/linux/src/processes/proc-table.js';
 import { type ApplySite, test } from '../support/apply-site.js';
 import { OWN_REDIS } from '../support/redis-choices.js';
 import { COMMAND_PACE, LAUNCHER, type Running } from '../support/reknit-command.js';

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';
 import { ACCOUNT, isRoot, scratch } from '../support/postgres-servers.js';

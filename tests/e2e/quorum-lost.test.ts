@@ -2,7 +2,7 @@
 // human approves it, and brings the others back afterwards.
 import { rmSync } from 'node:fs';
 import { createClient } from '@reknit/client';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { requireShape } from '../support/json-shapes.js';
 import { killQuietly, useBenchForEach } from '../support/reknit-command.js';

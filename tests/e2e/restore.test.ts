@@ -1,4 +1,4 @@
-// `reknit restore` with real processes. packages/store/test/restore covers the protocols and the crashes.
+// `reknit restore` with real processes. packages/store/store/test/restore covers the protocols and the crashes.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createClient } from '@reknit/client';
 import type { Flags, Member } from '@reknit/drill/kit';

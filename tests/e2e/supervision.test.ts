@@ -2,8 +2,8 @@
 // limits, restart and one-shot jobs.
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { limitWarnings } from '@reknit/drivers';
-import type { HumanPage, Incident } from '@reknit/recovery';
+import { limitWarnings } from '@reknit/launch';
+import type { HumanPage, Incident } from '@reknit/model';
 import { expect, onTestFinished, test } from 'vitest';
 import { killQuietly, Workbench } from '../support/reknit-command.js';
 

@@ -1,9 +1,9 @@
 // An upgrade of a fleet from the last release keeps the rows of unlogged tables, also of those that its agents have not reported yet.
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { unreplicatedInFiles } from '@reknit/drivers';
 import { componentsDirectory } from '@reknit/host/agent';
 import { readAgentConfig } from '@reknit/operations/cluster';
+import { unreplicatedInFiles } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { expect, test } from 'vitest';
 import { Fleet } from '../support/fleet.js';

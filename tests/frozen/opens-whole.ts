@@ -2,7 +2,8 @@
 import { globSync } from 'node:fs';
 import { FLOOR_LEVEL, newestLevel } from '@reknit/base';
 import { verifySnapshotFile } from '@reknit/etcd-snapshot/node';
-import type { Incident, RoleRecord } from '@reknit/recovery';
+import type { RoleRecord } from '@reknit/failover';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { LAUNCHER } from '../support/reknit-command.js';
 import type { Content } from './inside/content.js';

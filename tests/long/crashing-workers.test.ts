@@ -3,7 +3,7 @@ import { chmodSync, chownSync, mkdirSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { expect, test } from 'vitest';
-import { entryOf } from '../../packages/drivers/src/process/proc-table.js';
+import { entryOf } from '../../packages/drivers/linux/src/processes/proc-table.js';
 import { freePortBlock } from '../support/ports.js';
 import { ACCOUNT } from '../support/postgres-servers.js';
 import { COMMAND_PACE, useBench } from '../support/reknit-command.js';

@@ -16,8 +16,12 @@ import { fleetOn, type Plan } from '../truth/world.js';
 const BLIND_TO_TRIALS = {
   name: 'blind-to-trials',
   edits: [
-    { file: 'packages/backup/src/write/audit.ts', find: 'newestRestorable(branches)!', replace: 'own' },
-    { file: 'packages/backup/src/history.ts', find: '(other, chosen)) return true', replace: '(other, chosen)) return false' },
+    { file: 'packages/store/backup/src/write/audit.ts', find: 'newestRestorable(branches)!', replace: 'own' },
+    {
+      file: 'packages/store/backup/src/history.ts',
+      find: '(other, chosen)) return true',
+      replace: '(other, chosen)) return false',
+    },
   ],
 };
 

@@ -3,7 +3,7 @@
 import type { ProtocolName } from '@reknit/consensus';
 import type { FaultKind, WorkloadKind } from '@reknit/simulator';
 import type { SCENARIOS as FAILOVER_SCENARIOS } from '../../packages/simulator/test/failover/scenarios.js';
-import type { SCENARIOS } from '../../packages/store/test/shards/rules.js';
+import type { SCENARIOS } from '../../packages/store/store/test/shards/rules.js';
 import type { Round } from '../truth/rounds.js';
 import type { Deployment } from '../truth/world.js';
 

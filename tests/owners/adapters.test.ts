@@ -1,6 +1,6 @@
 // The contract of `Owner`, which the adapters for systemd and for Docker both have to keep.
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { ServiceState } from '../../packages/drivers/src/owners/owner.js';
+import type { ServiceState } from '../../packages/drivers/owners/src/owner.js';
 import { Machine } from './machine.js';
 import { AS_NOBODY, type Policy, READ_WORDS, type RemoteOwner, remoteOwner, TOKEN, WORDS } from './remote-owner.js';
 

@@ -1,6 +1,6 @@
 // An agent inside a machine, whose components are units and containers.
 import { expect, vi } from 'vitest';
-import type { OwnerKind } from '../../packages/drivers/src/owners/owner.js';
+import type { OwnerKind } from '../../packages/drivers/owners/src/owner.js';
 import type { Machine } from './machine.js';
 import { type Policy, READ_WORDS, WORDS } from './remote-owner.js';
 

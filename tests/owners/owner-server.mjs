@@ -1,6 +1,6 @@
 // Runs inside the machine, and lets a test outside call the adapters. It takes one call in each line, and answers in one.
 import { createInterface } from 'node:readline';
-import { createOwners } from '../../packages/drivers/dist/owners/create-owners.js';
+import { createOwners } from '../../packages/drivers/owners/dist/create-owners.js';
 import { createNodeDisk } from '../../packages/runtime/dist/node/index.js';
 
 const loanFile = { disk: createNodeDisk(), path: `/tmp/loans-${process.pid}/lent-policies.json` };

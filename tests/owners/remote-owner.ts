@@ -1,7 +1,7 @@
 // An adapter that runs inside a machine, and the same few acts in the words of each owner.
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import type { Owner, OwnerKind, ServiceEvent, ServiceState } from '../../packages/drivers/src/owners/owner.js';
+import type { Owner, OwnerKind, ServiceEvent, ServiceState } from '../../packages/drivers/owners/src/owner.js';
 import { CHECKOUT, type Machine } from './machine.js';
 
 export const AS_NOBODY = 'setpriv --reuid nobody --regid nogroup --clear-groups';

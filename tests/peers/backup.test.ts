@@ -8,7 +8,7 @@ import { createServer, request as forward, type IncomingMessage } from 'node:htt
 import { type BackupStatus, materialize, openStorage, prune, readCatalogue, runBackup } from '@reknit/backup';
 import { openSnapshotFile } from '@reknit/etcd-snapshot/node';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { chunksOf, collect } from '../../packages/backup/src/storage/storage.js';
+import { chunksOf, collect } from '../../packages/store/backup/src/storage/storage.js';
 import { keysOfCluster, keysOfSnapshot, Load } from '../support/backup-load.js';
 import { clientAt } from '../support/clients.js';
 import { listenOnLoopback } from '../support/listen.js';

@@ -1,7 +1,7 @@
 // The engine's records in Debian's etcd, unchanged: incidents, the controller's election, and what becomes of an incident
 // whose agent dies. The patients are real members of Reknit; etcd's own command line is the witness.
 import { mkdirSync, writeFileSync } from 'node:fs';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { etcdctlAt } from '../support/etcdctl.js';
 import { ETCD, planMember } from '../support/members.js';

@@ -2,10 +2,10 @@
 
 import type { Flags } from '@reknit/drill/kit';
 import { expect, onTestFinished, test } from 'vitest';
-import { readHead } from '../../packages/backup/src/follow/calls.js';
-import type { Change } from '../../packages/backup/src/follow/changes.js';
-import { type FollowOptions, follow } from '../../packages/backup/src/follow/follow.js';
 import { createClient } from '../../packages/client/src/index.js';
+import { readHead } from '../../packages/store/backup/src/follow/calls.js';
+import type { Change } from '../../packages/store/backup/src/follow/changes.js';
+import { type FollowOptions, follow } from '../../packages/store/backup/src/follow/follow.js';
 import { clientAt } from '../support/clients.js';
 import { useEtcd } from '../support/members.js';
 import { ON_NODE } from '../support/on-node.js';

@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
+import { postgresKind } from '../../packages/drivers/postgres/src/kind.js';
 import { BackedUp, backupOf, failure, filesIn, KEY } from '../support/postgres-backup.js';
 import { ACCOUNT, call, eventually, PASSWORDS } from '../support/postgres-servers.js';
 

@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
-import { readProcFile } from '../../packages/drivers/src/process/proc-table.js';
+import { readProcFile } from '../../packages/drivers/linux/src/processes/proc-table.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { ACCOUNT, call, eventually, isRoot, PASSWORDS, useServers } from '../support/postgres-servers.js';
 
 const servers = await useServers();

@@ -2,8 +2,8 @@
 import { createRequire } from 'node:module';
 import * as v from 'valibot';
 import { beforeAll, expect, test } from 'vitest';
-import { DATABASES } from '../../packages/drivers/src/postgres/database-fields.js';
-import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
+import { DATABASES } from '../../packages/drivers/postgres/src/database-fields.js';
+import { postgresKind } from '../../packages/drivers/postgres/src/kind.js';
 import { ACCOUNT, call, PASSWORDS, type SqlClient, useServers } from '../support/postgres-servers.js';
 
 const { Client } = createRequire(import.meta.url)('pg') as { Client: new (options: object) => SqlClient };

@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
+import { postgresKind } from '../../packages/drivers/postgres/src/kind.js';
 import { call, connect, eventually, type Instance, PASSWORDS, useServers } from '../support/postgres-servers.js';
 import { slowEventLoop } from '../support/slow-event-loop.js';
 

@@ -1,6 +1,6 @@
 // Logical slots through changes of primary on PostgreSQL 17. Each test continues where the last one has ended.
 import { beforeAll, expect, test } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { call, eventually, type Instance, useServers } from '../support/postgres-servers.js';
 
 const servers = await useServers();

@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { segmentName } from '../../packages/drivers/src/postgres/archive/wal-files.js';
-import { hasDoubtfulCommit } from '../../packages/drivers/src/postgres/doubtful-tail.js';
-import { Site } from '../../packages/drivers/src/postgres/site.js';
-import { parseLsn } from '../../packages/drivers/src/postgres/timelines.js';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { segmentName } from '../../packages/drivers/postgres/src/archive/wal-files.js';
+import { hasDoubtfulCommit } from '../../packages/drivers/postgres/src/doubtful-tail.js';
+import { Site } from '../../packages/drivers/postgres/src/site.js';
+import { parseLsn } from '../../packages/drivers/postgres/src/timelines.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { ACCOUNT, call, useServers } from '../support/postgres-servers.js';
 
 const SEGMENT_BYTES = 2 ** 20;

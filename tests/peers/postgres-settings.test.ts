@@ -6,13 +6,13 @@ import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { messageOf } from '@reknit/base';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import type { ReplicatedInstance } from '../../packages/drivers/src/kinds/replicated-kind.js';
-import type { PostgresSettings } from '../../packages/drivers/src/postgres/fields.js';
-import { whyRefused } from '../../packages/drivers/src/postgres/fields.js';
-import { sqlText } from '../../packages/drivers/src/postgres/names.js';
-import { PostgresDriver } from '../../packages/drivers/src/postgres/postgres-driver.js';
-import { costOf } from '../../packages/drivers/src/postgres/reload.js';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import type { ReplicatedInstance } from '../../packages/drivers/databases/src/replicated-kind.js';
+import type { PostgresSettings } from '../../packages/drivers/postgres/src/fields.js';
+import { whyRefused } from '../../packages/drivers/postgres/src/fields.js';
+import { sqlText } from '../../packages/drivers/postgres/src/names.js';
+import { PostgresDriver } from '../../packages/drivers/postgres/src/postgres-driver.js';
+import { costOf } from '../../packages/drivers/postgres/src/reload.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import {
   ACCOUNT,
   call,

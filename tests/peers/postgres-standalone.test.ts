@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
-import { resolveAccount } from '../../packages/drivers/src/process/accounts.js';
+import { resolveAccount } from '../../packages/drivers/linux/src/processes/accounts.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { call, eventually, isRoot, useServers } from '../support/postgres-servers.js';
 
 const [db] = (await useServers()).instances;

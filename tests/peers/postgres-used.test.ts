@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { readdirSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { sqlText } from '../../packages/drivers/src/postgres/names.js';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { sqlText } from '../../packages/drivers/postgres/src/names.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { call, connect, eventually, type Instance, PASSWORDS, useServers } from '../support/postgres-servers.js';
 
 const servers = await useServers();

@@ -1,6 +1,6 @@
 // One agent keeps the upstream files of Debian's nginx, HAProxy and Prometheus. HAProxy is a component, and nginx runs outside Reknit.
 import { expect } from 'vitest';
-import { watchWorkers } from '../../packages/drivers/src/upstreams/workers.js';
+import { watchWorkers } from '../../packages/drivers/programs/src/upstreams/workers.js';
 import { NGINX, nginxConfig, startLoad } from '../../scripts/deploy-site.mjs';
 import { type ApplySite, request, test } from '../support/apply-site.js';
 

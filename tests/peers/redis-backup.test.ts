@@ -4,8 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { S3Mock } from '../../packages/backup/test/support/s3-mock.js';
-import { loadAndFind } from '../../packages/drivers/src/redis/backup/scratch-server.js';
+import { loadAndFind } from '../../packages/drivers/redis/src/backup/scratch-server.js';
+import { S3Mock } from '../../packages/store/backup/test/support/s3-mock.js';
 import { freePorts } from '../support/ports.js';
 import { call, PATIENCE, type RedisInstance, redisInstances, replicated } from '../support/redis-instances.js';
 

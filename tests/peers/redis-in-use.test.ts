@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { matches } from '../../packages/drivers/src/proxy/sentinel/pattern.js';
+import { matches } from '../../packages/drivers/proxy/src/sentinel/pattern.js';
 import { call, PATIENCE, probe, type RedisInstance, redisInstances, replicated } from '../support/redis-instances.js';
 
 const verify = (server: RedisInstance) => server.driver.verifyWrite(server.peer, call());

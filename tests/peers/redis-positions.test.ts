@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { reaches } from '@reknit/recovery';
+import { reaches } from '@reknit/failover';
 import { expect, test } from 'vitest';
 import { call, PATIENCE, type RedisInstance } from '../support/redis-instances.js';
 import { extentOf, follow, logOf, noted, pair, promote } from '../support/redis-pairs.js';

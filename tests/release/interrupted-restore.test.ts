@@ -1,5 +1,5 @@
 // The agent that restores a database in place is killed at each step, in virtual time.
-import { generationOf } from '@reknit/recovery';
+import { generationOf } from '@reknit/failover';
 import { expect, test } from 'vitest';
 import { inSite } from '../truth/virtual/backed-up-site.js';
 

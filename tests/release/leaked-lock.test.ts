@@ -1,7 +1,7 @@
 // A client that holds a lock dies and leaves a long lease; another one waits. Seen through the etcd API only, and taken by an approval.
 import { utf8Decode } from '@reknit/base';
 import { type Client, createClient } from '@reknit/client';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { useBenchForEach } from '../support/reknit-command.js';
 

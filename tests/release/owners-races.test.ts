@@ -1,7 +1,7 @@
 // Repairs never fight the owner: what somebody stops stays stopped, and what somebody starts is left running.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import type { OwnerKind } from '../../packages/drivers/src/owners/owner.js';
+import type { OwnerKind } from '../../packages/drivers/owners/src/owner.js';
 import { Deployment, KINDS, SOON } from '../owners/deployment.js';
 import { Machine } from '../owners/machine.js';
 import { WORDS } from '../owners/remote-owner.js';

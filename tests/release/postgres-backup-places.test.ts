@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { commandLineOf, findProcesses } from '@reknit/drill/rig';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { datasetOf } from '../../packages/drivers/src/postgres/data-directory.js';
+import { datasetOf } from '../../packages/drivers/postgres/src/data-directory.js';
 import { testAuthority } from '../support/certificates.js';
 import { BackedUp, backupOf, failure, filesIn, KEY } from '../support/postgres-backup.js';
 import { call, eventually } from '../support/postgres-servers.js';

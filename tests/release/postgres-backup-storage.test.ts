@@ -6,7 +6,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { readControl } from '../../packages/drivers/src/postgres/data-directory.js';
+import { readControl } from '../../packages/drivers/postgres/src/data-directory.js';
 import { testAuthority } from '../support/certificates.js';
 import { freePorts } from '../support/ports.js';
 import { BackedUp, failure, filesIn } from '../support/postgres-backup.js';

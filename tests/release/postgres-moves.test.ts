@@ -3,9 +3,9 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { Fleet } from '../support/fleet.js';
 import { PatroniNode } from '../support/patroni.js';
 import { freePortBlock } from '../support/ports.js';

@@ -1,7 +1,7 @@
 // A rolling upgrade of three hosts whose databases the last release has backed up, and has restored in place.
 import fs from 'node:fs';
 import { basename } from 'node:path';
-import type { BackupListing } from '@reknit/recovery';
+import type { BackupListing } from '@reknit/failover';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { Fleet } from '../support/fleet.js';
 import { NOTE_CLIENTS, PASSWORD_LINES } from '../support/note-clients.js';

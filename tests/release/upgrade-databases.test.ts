@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { HealthCondition } from '@reknit/recovery';
+import type { HealthCondition } from '@reknit/health';
 import { expect, onTestFailed, onTestFinished, test, vi } from 'vitest';
 import { Fleet } from '../support/fleet.js';
 import { freePortBlock } from '../support/ports.js';

@@ -1,8 +1,8 @@
 // An error in the handling of one instance, in a fleet in virtual time. The run fails if an agent ends.
-import { ProcessDriver } from '@reknit/drivers';
+import { ProcessDriver } from '@reknit/programs';
 import { afterEach, expect, test, vi } from 'vitest';
-import { RoleMachine } from '../../packages/recovery/src/databases/replication/machine.js';
-import { Supervisor } from '../../packages/recovery/src/engine/supervisor.js';
+import { Supervisor } from '../../packages/recovery/engine/src/supervisor.js';
+import { RoleMachine } from '../../packages/recovery/failover/src/replication/machine.js';
 import { INJECTED, VirtualWorld } from '../truth/virtual/virtual-world.js';
 import { HOSTS } from '../truth/world.js';
 

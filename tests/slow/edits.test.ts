@@ -1,7 +1,7 @@
 // Edits of reknit.yaml under the truth checker: some that once did harm, and a few drawn ones.
 import { rmSync } from 'node:fs';
-import { KINDS } from '@reknit/drivers';
 import { REKNIT_SCHEMA } from '@reknit/host/components';
+import { KINDS } from '@reknit/programs';
 import { expect, test } from 'vitest';
 import { fieldsOf, jsonSchemaOf } from '../../scripts/config-docs.mjs';
 import { drawEdits, type Edit } from '../truth/edits/draw.js';

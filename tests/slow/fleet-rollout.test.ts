@@ -2,7 +2,7 @@
 import { applyFile, listRevisions, rollBack } from '@reknit/operations/apply';
 import { findCluster, readStatus } from '@reknit/operations/cluster';
 import { givenPlatform } from '@reknit/operations/platform';
-import type { HostOrder } from '@reknit/recovery/rollout';
+import type { HostOrder } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import { expect, test } from 'vitest';
 import { peerOver } from '../../packages/host/src/agent/remote/run-on-host.js';

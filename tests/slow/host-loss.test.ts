@@ -1,5 +1,5 @@
 // The loss of a host is told as one event, by the production agents in virtual time.
-import type { HealthCondition } from '@reknit/recovery';
+import type { HealthCondition } from '@reknit/health';
 import { expect, it } from 'vitest';
 import { inFleet, type VirtualFleet } from '../support/virtual-fleet.js';
 import { HOSTS, type Host } from '../truth/world.js';

@@ -1,8 +1,8 @@
 // A leaked lock is found only after minutes, so the production agent and member run in virtual time here. The release suite has the
 // same on real processes.
 import { utf8Decode } from '@reknit/base';
+import type { Incident } from '@reknit/model';
 import { askAgent } from '@reknit/operations/cluster';
-import type { Incident } from '@reknit/recovery';
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../truth/virtual/virtual-world.js';
 

@@ -4,9 +4,9 @@
 // time for a short text predicts; a quadratic one needs 320 times as much.
 import { createContext, Script } from 'node:vm';
 import { createRedactor, parseDuration, parseLenientDuration } from '@reknit/base';
-import { fillIn, variablesIn } from '@reknit/drivers';
+import { fillIn, variablesIn } from '@reknit/config';
+import { parseSample, parseThreshold, samplesNamed } from '@reknit/diagnosis';
 import { parseReknitFile } from '@reknit/host/components';
-import { parseSample, parseThreshold, samplesNamed } from '@reknit/recovery';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sanitize } from '../../packages/cli/src/output/sanitize.js';

@@ -8,9 +8,9 @@ import { readSettingsFile } from '../../packages/operations/src/cluster/start/se
 import { freePortBlock } from '../support/ports.js';
 import { scratchDirectory } from '../support/scratch.js';
 
-vi.mock('../../packages/drivers/src/kinds/built-in.js', async (original) => {
-  const { KINDS } = await original<typeof import('../../packages/drivers/src/kinds/built-in.js')>();
-  const { defineKind } = await import('../../packages/drivers/src/kinds/kind.js');
+vi.mock('../../packages/drivers/programs/src/kinds/built-in.js', async (original) => {
+  const { KINDS } = await original<typeof import('../../packages/drivers/programs/src/kinds/built-in.js')>();
+  const { defineKind } = await import('../../packages/drivers/kinds/src/kind.js');
   const v = await import('valibot');
   const server = "http.createServer((_, response) => response.end(process.argv[1])).listen(process.env.PORT, '127.0.0.1')";
   const greeter = defineKind({

@@ -1,6 +1,6 @@
 // Checked clients go through the production proxies of every host, while the network fails in part.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Paths } from '../../packages/drivers/src/proxy/paths.js';
+import { Paths } from '../../packages/drivers/proxy/src/paths.js';
 import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
 import { findFailingSpan } from '../truth/judge-clients.js';

@@ -5,7 +5,7 @@ import { requireShape } from './json-shapes.js';
 import { type Running, useBench } from './reknit-command.js';
 
 export const WRITER = `
-  import { openStorage, readKeyFile, runBackup } from '${new URL('../../packages/backup/dist/index.js', import.meta.url)}';
+  import { openStorage, readKeyFile, runBackup } from '${new URL('../../packages/store/backup/dist/index.js', import.meta.url)}';
   import { createClient } from '${new URL('../../packages/client/dist/index.js', import.meta.url)}';
   import { createNodeRuntime } from '${new URL('../../packages/runtime/dist/node/index.js', import.meta.url)}';
   const { clock, random } = createNodeRuntime({ log: console });

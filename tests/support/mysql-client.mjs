@@ -1,8 +1,8 @@
 // Asks an address again and again, in the way that its first argument names, and prints the last answer. It runs in the network namespace of
 // the server, which counts no errors of the loopback.
 import { connect } from 'node:net';
-import { collectPeers } from '../../packages/drivers/dist/examine/network-facts.js';
-import { askProbe } from '../../packages/drivers/dist/probes/ask-probe.js';
+import { collectPeers } from '../../packages/drivers/examine/dist/network-facts.js';
+import { askProbe } from '../../packages/drivers/programs/dist/probes/ask-probe.js';
 
 const [way, address, times] = process.argv.slice(2);
 const [host, port] = address.split(':');

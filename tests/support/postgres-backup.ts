@@ -3,9 +3,9 @@ import { execFileSync, execSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DatabaseBackupSettings } from '@reknit/config';
-import type { BackupDriver, Survey } from '@reknit/recovery';
+import type { BackupDriver, Survey } from '@reknit/failover';
 import { expect } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { ACCOUNT, call, eventually, type Instance, PASSWORDS, useServers } from './postgres-servers.js';
 
 export const KEY = 'the-key-of-the-tests-0123456789abcdef';

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { freePortBlock } from './ports.js';
 import { ACCOUNT, isRoot, scratch } from './postgres-servers.js';
 import { type Status, Workbench } from './reknit-command.js';

@@ -6,13 +6,13 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { attempt } from '@reknit/base';
-import type { Call, Inspection, Observation, Peer, ReplicationMode } from '@reknit/recovery';
+import type { Call, Inspection, Observation, Peer, ReplicationMode } from '@reknit/model';
 import { afterAll, beforeEach, expect, vi } from 'vitest';
-import { makeDirectory } from '../../packages/drivers/src/files/guarded-fs.js';
-import type { DatabaseDriver } from '../../packages/drivers/src/kinds/replicated-kind.js';
-import type { PostgresSettings } from '../../packages/drivers/src/postgres/fields.js';
-import { postgresKind } from '../../packages/drivers/src/postgres/kind.js';
-import { resolveAccount } from '../../packages/drivers/src/process/accounts.js';
+import type { DatabaseDriver } from '../../packages/drivers/databases/src/replicated-kind.js';
+import { makeDirectory } from '../../packages/drivers/linux/src/files/guarded-fs.js';
+import { resolveAccount } from '../../packages/drivers/linux/src/processes/accounts.js';
+import type { PostgresSettings } from '../../packages/drivers/postgres/src/fields.js';
+import { postgresKind } from '../../packages/drivers/postgres/src/kind.js';
 import { freePorts } from './ports.js';
 
 export interface SqlClient {

@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Call, Observation, Peer } from '@reknit/recovery';
+import type { Call, Observation, Peer } from '@reknit/model';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
-import type { DatabaseDriver } from '../../packages/drivers/src/kinds/replicated-kind.js';
-import type { PeerPaths } from '../../packages/drivers/src/peers/peer-paths.js';
-import { redisKind } from '../../packages/drivers/src/redis/kind.js';
-import type { RedisSettings } from '../../packages/drivers/src/redis/settings.js';
+import type { PeerPaths } from '../../packages/drivers/databases/src/peers/peer-paths.js';
+import type { DatabaseDriver } from '../../packages/drivers/databases/src/replicated-kind.js';
+import { redisKind } from '../../packages/drivers/redis/src/kind.js';
+import type { RedisSettings } from '../../packages/drivers/redis/src/settings.js';
 import { freePorts } from './ports.js';
 
 export const PASSWORD = 'a "pass\\word"\nport 1 ä';

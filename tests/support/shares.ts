@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { askTcp } from '../../packages/drivers/src/probes/ask-tcp.js';
+import { askTcp } from '../../packages/drivers/linux/src/probes/ask-tcp.js';
 import { freePorts } from './ports.js';
 import { atEnd, scratchDirectory } from './scratch.js';
 

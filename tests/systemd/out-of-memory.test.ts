@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { buildImage } from './image.js';
 import { buildTarball } from './tarballs.js';

@@ -1,5 +1,5 @@
 // Breaks the place of a database's backup under writes, and compares each status with a restore. It runs in either world.
-import type { HealthCondition } from '@reknit/recovery';
+import type { HealthCondition } from '@reknit/health';
 import type { PlaceFault } from './world.js';
 
 export const PLACE_FAULTS: readonly PlaceFault[] = ['remove', 'swap', 'fill', 'damage'];

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { findBinaries } from '../../packages/drivers/src/postgres/tools.js';
+import { findBinaries } from '../../packages/drivers/postgres/src/tools.js';
 import { freePorts } from '../support/ports.js';
 import { ACCOUNT, type SqlClient } from '../support/postgres-servers.js';
 import { DATA, stepsOf } from '../support/procedures.js';

@@ -3,7 +3,7 @@
 // must be equal, or Reknit must have named the difference beforehand.
 import fs from 'node:fs';
 import { basename, join } from 'node:path';
-import type { HealthCondition } from '@reknit/recovery';
+import type { HealthCondition } from '@reknit/health';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { freePortBlock } from '../support/ports.js';
 import { ACCOUNT, isRoot, scratch } from '../support/postgres-servers.js';

@@ -1,6 +1,6 @@
 // Checks that a page tells no less than the end of the log and the list of changes. It reads the logs by itself, as a person would.
 import { execFileSync } from 'node:child_process';
-import { accountRows, type Recorded } from '@reknit/recovery/account';
+import { accountRows, type Recorded } from '@reknit/health';
 
 const END_LINES = 20;
 /** A page in a chat has room for this many rows beside the base facts. */

@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { attempt } from '@reknit/base';
-import type { Incident, RootCause, SubjectNotice } from '@reknit/recovery';
-import { type CauseFacts, findRootCause } from '@reknit/recovery/causes';
+import { type CauseFacts, findRootCause } from '@reknit/diagnosis/causes';
+import type { Incident, RootCause, SubjectNotice } from '@reknit/model';
 import { newErrorsIn, omissionsIn, readLogs } from './base-check.js';
 import type { Fault, Program } from './fault.js';
 

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { SubjectNotice } from '@reknit/recovery';
+import type { SubjectNotice } from '@reknit/model';
 import type { Program } from './fault.js';
 import { java, nginx, node, redis } from './programs.js';
 

@@ -1,6 +1,6 @@
 // Lists the formats and features that came with each *level* of a cluster. Members and agents announce the level that they speak.
 // The cluster has its own level, which only rises, and uses nothing from a later one. Two versions thus work side by side, and the
-// older one can be started again until the level has risen. packages/store/src/configuration/upgrade.ts decides when it rises.
+// older one can be started again until the level has risen. packages/store/store/src/configuration/upgrade.ts decides when it rises.
 //
 // To add a format or a feature, add a line below with the level after that of the last release, and one in docs/reference/formats.md.
 // Writers ask `formatAt`, `mayWrite` or `speaks`. Readers also accept the older formats.
@@ -38,16 +38,16 @@ export type Format =
 
 /** Each list starts with the newest format of the floor. Readers accept the older ones by themselves. */
 export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
-  /** The format of a log segment, as its header states it: packages/wal/src/format. */
+  /** The format of a log segment, as its header states it: packages/store/wal/src/format. */
   log: [{ level: FLOOR_LEVEL, format: 2 }],
-  /** The format of the record that ends each flush and each snapshot: packages/mvcc/src/meta.ts. */
+  /** The format of the record that ends each flush and each snapshot: packages/store/mvcc/src/meta.ts. */
   state: [{ level: FLOOR_LEVEL, format: 3 }],
-  /** The highest operation of an entry: packages/store/src/group/envelope.ts. */
+  /** The highest operation of an entry: packages/store/store/src/group/envelope.ts. */
   operation: [{ level: FLOOR_LEVEL, format: 12 }],
-  /** The highest kind of a part in the frames between members: packages/store/src/peers/frames.ts. */
+  /** The highest kind of a part in the frames between members: packages/store/store/src/peers/frames.ts. */
   part: [{ level: FLOOR_LEVEL, format: 20 }],
   /**
-   * The format of the cluster's record: packages/store/src/configuration/record.ts. A member drops fields that it does not know,
+   * The format of the cluster's record: packages/store/store/src/configuration/record.ts. A member drops fields that it does not know,
    * so a new field needs a new format or a feature.
    */
   configuration: [{ level: FLOOR_LEVEL, format: 1 }],

@@ -1,22 +1,19 @@
 // The entry point `reknit/concepts`: the algorithms that the chapters in docs/guide explain, to try them without a cluster.
 export { MemoryGroup, paxos, raft, zab } from '@reknit/consensus';
+export { diagnose, MetricJudge, parseThreshold } from '@reknit/diagnosis';
+export { ErrorHistory, errorBlocksIn } from '@reknit/diagnosis/causes';
 export { overrides, PhiAccrual, VoteBox } from '@reknit/failure-detector';
+export { bareFacts, type Facts } from '@reknit/model';
 export {
   afterFutile,
   afterSuccess,
   type BrakeQuestion,
-  bareFacts,
   brakesOn,
   DEFAULT_POLICY,
-  diagnose,
   effectiveMode,
-  type Facts,
   firstMove,
-  MetricJudge,
-  parseThreshold,
   planFor,
-} from '@reknit/recovery';
-export { ErrorHistory, errorBlocksIn } from '@reknit/recovery/causes';
+} from '@reknit/repair';
 export { createWorld } from '@reknit/runtime/simulated';
 export {
   availabilityOf,

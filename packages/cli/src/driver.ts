@@ -10,7 +10,7 @@ export {
   type KindInstance,
   type KindResult,
   type ProcessFields,
-} from '@reknit/drivers/kind';
+} from '@reknit/kinds/kind';
 
 export interface KindConformanceOptions {
   /** The path of a reknit.yaml that is meant for tests. The checks kill its program and run every repair action on its data. */
@@ -29,7 +29,7 @@ export async function kindConformance(
 ): Promise<void> {
   // Every module of a kind imports this file, so the suite is loaded only here.
   const { readSettingsFile } = await import('@reknit/operations/cluster');
-  const { componentConformance } = await import('@reknit/drivers/conformance');
+  const { componentConformance } = await import('@reknit/programs/conformance');
   const { createNodeRuntime } = await import('@reknit/runtime/node');
   const { components } = await readSettingsFile(file);
   const declared = components.find(({ name }) => name === component);

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { beforeEach, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
 import { requireExecutables } from '../../operations/src/cluster/checks/executables.js';

@@ -1,10 +1,10 @@
 // A command succeeds only if what it has ordered has happened.
 import type { ClusterConfiguration, ConfigurationChange } from '@reknit/client';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { hasBegun, type OrderKind } from '../../operations/src/cluster/orders/orders.js';
 import { isInEffect } from '../../operations/src/cluster/store/change-outcome.js';
-import { whyUnfulfilled } from '../../recovery/src/deploy/goals/order-goal.js';
+import { whyUnfulfilled } from '../../recovery/rollout/src/goals/order-goal.js';
 import { whyNotResumed } from '../src/commands/restraints.js';
 
 const [OLD, NEW] = [10, 11];

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: a shell's variables
-import { instantiate } from '@reknit/drivers';
+import { instantiate } from '@reknit/launch';
 import { expect, test, vi } from 'vitest';
 import { componentOf } from '../src/commands/run-component.js';
 import { createProgram } from '../src/program.js';

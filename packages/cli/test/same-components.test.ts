@@ -1,4 +1,4 @@
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { expect, test } from 'vitest';
 import { areSameComponents } from '../../operations/src/cluster/start/same-components.js';
 import { componentOf, type RunOptions } from '../src/commands/run-component.js';

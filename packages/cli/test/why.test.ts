@@ -1,7 +1,7 @@
 // What `reknit why` prints for the answers of an engine in virtual time.
 import { codeAndValues, joined, say } from '@reknit/base/codes';
 import { expect, it } from 'vitest';
-import { DISK, HOLDER, LEAK, LOGGED, SLOW, site } from '../../recovery/test/support/examined-programs.js';
+import { DISK, HOLDER, LEAK, LOGGED, SLOW, site } from '../../recovery/engine/test/support/examined-programs.js';
 import { showWhy } from '../src/output/why.js';
 import { showWhyInFull } from '../src/output/why-story.js';
 import { recordingTerminal } from './support.js';

@@ -1,5 +1,5 @@
 // The components that every host runs in front of another, so that clients find a database's primary or a program's ready instances.
-import type { ReplicationSettings } from '@reknit/recovery';
+import type { ReplicationSettings } from '@reknit/model';
 import { proxyNameOf } from './variables.js';
 
 export interface Front {

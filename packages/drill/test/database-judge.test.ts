@@ -1,5 +1,7 @@
 // The judge of the database drills objects to each thing that can go wrong in a round.
-import { type Incident, NO_LOSS } from '@reknit/recovery';
+
+import { NO_LOSS } from '@reknit/failover';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { judgeRound, type Witnessed } from '../src/drill/database/judge.js';
 

@@ -1,4 +1,5 @@
-import type { EngineEvent, Incident } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import type { Incident } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { healedIncident } from '../../operations/test/support.js';
 import { IncidentWatch } from '../src/load/incident-watch.js';

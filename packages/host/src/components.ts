@@ -2,7 +2,8 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type FileOf, type Parsed, parseFile, type Schema, schemaFor } from '@reknit/config/read';
-import { expandKind, KINDS, type ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
+import { expandKind, KINDS } from '@reknit/programs';
 
 export type { ClusterSettings, Fleet, Problem, StoreSettings } from '@reknit/config';
 export { withChangedHosts } from '@reknit/config/read';

@@ -1,4 +1,4 @@
-import type { ShardsReport } from '@reknit/recovery';
+import type { ShardsReport } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { confirmShards } from '../src/cluster/status/confirm-shards.js';
 

@@ -1,4 +1,4 @@
-import type { HostEvidence, SubjectReport } from '@reknit/recovery';
+import type { HostEvidence, SubjectReport } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { hostViews } from '../src/dashboard/host-views.js';
 

@@ -1,6 +1,6 @@
 // The warning of a rollout about its callers, from the conditions of an engine in virtual time.
 import { expect, test } from 'vitest';
-import { observedSite } from '../../recovery/test/support/examined-programs.js';
+import { observedSite } from '../../recovery/engine/test/support/examined-programs.js';
 import { warningsOfCallers } from '../src/cluster/deploy/failing-callers.js';
 
 test('only a caller that was well before, and still fails, is warned of', async () => {

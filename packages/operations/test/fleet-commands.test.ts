@@ -1,4 +1,4 @@
-import type { HealthEvidence } from '@reknit/recovery';
+import type { HealthEvidence } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { hostsIn } from '../src/cluster/fleet/fleet-commands.js';
 

@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import { createRangeResponse } from '@reknit/etcd-api';
-import { encodeIncident, incidentKey } from '@reknit/recovery';
+import { encodeIncident, incidentKey } from '@reknit/model';
 import { expect, test } from 'vitest';
 import { listIncidents } from '../src/cluster/status/incident-source.js';
 import { healedIncident } from './support.js';

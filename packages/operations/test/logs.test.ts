@@ -1,9 +1,9 @@
 import { appendFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { timeOfLine } from '@reknit/drivers';
+import { timeOfLine } from '@reknit/examine';
 import { beforeEach, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { rotate } from '../../drivers/src/process/rotate.js';
+import { rotate } from '../../drivers/programs/src/process/rotate.js';
 import { LogFile } from '../src/logs/log-file.js';
 import { type LogOptions, readLogs } from '../src/logs/read-logs.js';
 

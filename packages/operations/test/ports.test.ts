@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, Server } from 'node:net';
-import { holderOf } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
+import { holderOf } from '@reknit/linux';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   freeBlock,

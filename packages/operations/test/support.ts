@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 
 /** As an agent wrote it: a leader was killed and healed. */
 export const healedIncident = (): Incident =>

@@ -1,9 +1,9 @@
 // The decisions of a takeover, for every stage and for all that the machine can see after a fault.
 
 import { valuesOf } from '@reknit/config/read';
-import type { ProcessComponent } from '@reknit/drivers';
-import type { SubjectStatus } from '@reknit/recovery';
-import { Steadiness } from '@reknit/recovery/rollout';
+import type { SubjectStatus } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import { Steadiness } from '@reknit/rollout';
 import { describe, expect, test } from 'vitest';
 import { GROWTH_RECORD, type GrowthRecord, whyUnfinished } from '../src/cluster/deployment/growth-record.js';
 import { mergeDraft } from '../src/grow/draft.js';

@@ -1,15 +1,8 @@
 // One simulated program under the production engine, in virtual time. The guide's chapter on recovery runs it.
 import { assert, type Millis } from '@reknit/base';
-import {
-  createAgentCore,
-  DEFAULT_POLICY,
-  type Driver,
-  ENGINE_DEFAULTS,
-  type Engine,
-  type Incident,
-  NO_STORE,
-  type Policy,
-} from '@reknit/recovery';
+import { createAgentCore, ENGINE_DEFAULTS, type Engine } from '@reknit/engine';
+import { type Driver, type Incident, NO_STORE, type Policy } from '@reknit/model';
+import { DEFAULT_POLICY } from '@reknit/repair';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createWorld } from '@reknit/runtime/simulated';
 

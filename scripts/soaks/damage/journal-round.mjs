@@ -2,7 +2,7 @@
 import { deepStrictEqual, equal, ok } from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Journal } from '@reknit/recovery';
+import { Journal } from '@reknit/model';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { damageFile } from './damage-file.mjs';
 

@@ -3,7 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import type { Ended, Undo } from '@reknit/drill/rig';
-import type { HealthCondition, Incident, ReplicationMode } from '@reknit/recovery';
+import type { HealthCondition } from '@reknit/health';
+import type { Incident, ReplicationMode } from '@reknit/model';
 import { type Database, PASSWORD } from '../databases.js';
 import { both, HOSTS, type Host, type Machine, type Machines } from '../machines.js';
 import { bootEtcd, ETCD_PORT, type System } from './system.js';

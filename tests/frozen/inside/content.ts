@@ -1,7 +1,8 @@
 // Reads what a deployment holds. The release that writes a set and the version that opens it answer the same questions.
 import { createHash } from 'node:crypto';
 import type { Client } from '@reknit/client';
-import type { Incident, RoleRecord } from '@reknit/recovery';
+import type { RoleRecord } from '@reknit/failover';
+import type { Incident } from '@reknit/model';
 import { type Deployment, PASSWORD, PORTS } from './deployment.ts';
 
 export interface Keys {

@@ -1,6 +1,6 @@
 // Starts this version on a frozen PostgreSQL, and prints what it finds.
 import { readFileSync, statSync } from 'node:fs';
-import type { RoleRecord } from '@reknit/recovery';
+import type { RoleRecord } from '@reknit/failover';
 import { recordedIn } from '../sets.ts';
 import { readRoleRecords } from './content.ts';
 import { Deployment, eventually } from './deployment.ts';

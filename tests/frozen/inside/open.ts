@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { FLOOR_LEVEL } from '@reknit/base';
 import { Running } from '@reknit/drill/rig';
-import type { RoleRecord } from '@reknit/recovery';
+import type { RoleRecord } from '@reknit/failover';
 import { recordedIn } from '../sets.ts';
 import {
   type Content,

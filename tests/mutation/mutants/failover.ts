@@ -1,4 +1,4 @@
-// One mutant or more for each numbered rule of packages/recovery/src/databases/replication/machine.ts, and of promises.ts for programs.
+// One mutant or more for each numbered rule of packages/recovery/failover/src/replication/machine.ts, and of promises.ts for programs.
 import type { Mutant, Search } from '../mutant.js';
 
 const LEASES = { text: 'Gray and Cheriton, Leases, SOSP 1989', url: 'https://dl.acm.org/doi/10.1145/74850.74870' };
@@ -13,13 +13,13 @@ const REDIS = { text: 'Redis issue 1297', url: 'https://github.com/redis/redis/i
 type Scenario = Extract<Search, { kind: 'failover' }>['scenario'];
 
 const edit = (file: string, find: string, replace: string): Mutant['edits'][number] => ({
-  file: `packages/recovery/src/databases/replication/${file}`,
+  file: `packages/recovery/failover/src/replication/${file}`,
   find,
   replace,
 });
 
 const inPromises = (find: string, replace: string): Mutant['edits'][number] => ({
-  file: 'packages/recovery/src/state/promises.ts',
+  file: 'packages/recovery/model/src/state/promises.ts',
   find,
   replace,
 });
@@ -34,7 +34,7 @@ const mutant = (
 
 /** The guard against a restored store would also hide most of these faults. */
 const WITHOUT_SECOND_GUARD = {
-  file: 'packages/recovery/src/fleet/placement/hold-promises.ts',
+  file: 'packages/recovery/fleet/src/placement/hold-promises.ts',
   find: "['serving', 'impaired', 'starting', 'failing']",
   replace: '[]',
 };
@@ -48,7 +48,7 @@ const ofHold = (name: string, why: string, { file, ...change }: Mutant['edits'][
   reference: FAILSAFE,
   part: 'failover',
   search: { kind: 'stalls' },
-  edits: [{ file: `packages/recovery/src/fleet/placement/${file}`, ...change }, WITHOUT_SECOND_GUARD],
+  edits: [{ file: `packages/recovery/fleet/src/placement/${file}`, ...change }, WITHOUT_SECOND_GUARD],
 });
 
 export const FAILOVER_MUTANTS: readonly Mutant[] = [

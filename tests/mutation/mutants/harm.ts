@@ -14,7 +14,7 @@ export const HARM_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/recovery/src/databases/replication/primary.ts',
+        file: 'packages/recovery/failover/src/replication/primary.ts',
         find: 'const { current } = step;',
         replace: `const { current } = step;
           const refusal = term.isPromoted || term.isAdopted ? undefined : whyNotPromotable(step);
@@ -34,12 +34,12 @@ export const HARM_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/store/src/health/disk-space-policy.ts',
+        file: 'packages/store/store/src/health/disk-space-policy.ts',
         find: "group.name === '_system'",
         replace: "group.name !== 'default'",
       },
       {
-        file: 'packages/store/src/health/disk-space.ts',
+        file: 'packages/store/store/src/health/disk-space.ts',
         find: 'free < needed + segmentBytes * KEPT_FROM_STATES || ',
         replace: '',
       },
@@ -57,7 +57,7 @@ export const HARM_MUTANTS: readonly Mutant[] = [
         find: 'assignNames(listed, known)',
         replace: 'listed',
       },
-      { file: 'packages/recovery/src/deploy/rollout/database-changes.ts', find: ' ?? whyRenamed(old, next)', replace: '' },
+      { file: 'packages/recovery/rollout/src/database-changes.ts', find: ' ?? whyRenamed(old, next)', replace: '' },
     ],
   },
 ];

@@ -13,12 +13,12 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/mvcc/src/compaction/scan-by-records.ts',
+        file: 'packages/store/mvcc/src/compaction/scan-by-records.ts',
         find: 'recordDeleted(record) && main < this.#to;',
         replace: 'recordDeleted(record) && main <= this.#to;',
       },
       {
-        file: 'packages/mvcc/src/compaction/scan-by-index.ts',
+        file: 'packages/store/mvcc/src/compaction/scan-by-index.ts',
         find: 'if (head.main === this.#to) return;',
         replace: 'if (head.main === this.#to && !head.deleted) return;',
       },
@@ -31,12 +31,12 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     reference: { text: 'etcd #10713: range failed to find revision pair', url: 'https://github.com/etcd-io/etcd/issues/10713' },
     edits: [
       {
-        file: 'packages/mvcc/src/compaction/scan-by-records.ts',
+        file: 'packages/store/mvcc/src/compaction/scan-by-records.ts',
         find: 'to: copyOf(recordKey(this.#to + 1, 0)) };',
         replace: 'to: copyOf(recordKey(this.#to + 2, 0)) };',
       },
       {
-        file: 'packages/mvcc/src/compaction/scan-by-index.ts',
+        file: 'packages/store/mvcc/src/compaction/scan-by-index.ts',
         find: 'if (head.main > this.#to) return;',
         replace: 'if (head.main > this.#to + 1) return;',
       },
@@ -52,7 +52,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/mvcc/src/flush.ts',
+        file: 'packages/store/mvcc/src/flush.ts',
         find: '  yield* parts.leftovers;\n',
         replace: '  yield stateWrite(parts.state, parts.salt);\n  yield* parts.leftovers;\n',
       },
@@ -68,7 +68,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/mvcc/src/writer.ts',
+        file: 'packages/store/mvcc/src/writer.ts',
         find: 'this.#leases.move(key, before === undefined ? 0n : before.lease, head.lease);',
         replace: 'if (before === undefined || before.lease === 0n) this.#leases.move(key, 0n, head.lease);',
       },
@@ -85,7 +85,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     search: { kind: 'watches' },
     edits: [
       {
-        file: 'packages/mvcc/src/watch/stream.ts',
+        file: 'packages/store/mvcc/src/watch/stream.ts',
         find: 'return this.#behind === 0 && !this.#blocked;',
         replace: 'return true;',
       },
@@ -99,7 +99,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     search: { kind: 'watches' },
     edits: [
       {
-        file: 'packages/mvcc/src/watch/hub.ts',
+        file: 'packages/store/mvcc/src/watch/hub.ts',
         find: 'stream.park(watcher, missed);',
         replace: 'stream.park(watcher, revision + 1);',
       },
@@ -116,7 +116,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     search: { kind: 'simulator', protocol: 'raft', workloads: ['watches'], faults: ['exile'] },
     edits: [
       {
-        file: 'packages/mvcc/src/watch/hub.ts',
+        file: 'packages/store/mvcc/src/watch/hub.ts',
         find: `    this.#foremost = new Cohort(revision + 1);
     this.#fellBehind(left);
     this.#settle();`,
@@ -133,7 +133,9 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
       text: 'Alagappan et al. 2018, Protocol-Aware Recovery',
       url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',
     },
-    edits: [{ file: 'packages/mvcc/src/scrub-job.ts', find: 'readView.view.get(table, place) === undefined', replace: 'false' }],
+    edits: [
+      { file: 'packages/store/mvcc/src/scrub-job.ts', find: 'readView.view.get(table, place) === undefined', replace: 'false' },
+    ],
   },
   {
     part: 'mvcc',
@@ -146,7 +148,7 @@ export const KEY_SPACE_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/mvcc/src/scrub-job.ts',
+        file: 'packages/store/mvcc/src/scrub-job.ts',
         find: 'readView.view.get(RECORDS, recordKey(main, sub)) !== undefined',
         replace: 'true',
       },

@@ -1,7 +1,7 @@
 // Mutants for the earliest and the latest end of a lease under changing leaders.
 import type { Edit, Mutant, Search } from '../mutant.js';
 
-const LEASES = 'packages/store/src/group/leases';
+const LEASES = 'packages/store/store/src/group/leases';
 
 const TOO_LATE = { text: 'etcd, whose elections renew leases', url: 'https://github.com/etcd-io/etcd/issues/9888' };
 const TOO_EARLY = { text: 'etcd, whose keys expired in an election', url: 'https://github.com/etcd-io/etcd/issues/2660' };
@@ -26,7 +26,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     'lead-returns-without-back-off',
     'the lead returns less often to a member that keeps losing it',
     'A shard keeps giving its lead back to a member that stalls.',
-    { file: 'packages/store/src/shards/lead-return.ts', find: 'Math.max(0, this.#chances - 1)', replace: '0' },
+    { file: 'packages/store/store/src/shards/lead-return.ts', find: 'Math.max(0, this.#chances - 1)', replace: '0' },
   ),
   late(
     'restart-forgets-lease-ages',

@@ -13,7 +13,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/wal/src/commit/group-commit.ts',
+        file: 'packages/store/wal/src/commit/group-commit.ts',
         find: 'this.#segment.file.writeAndSync(offset, chunks, (error) => this.#written(batch, error));',
         replace: `const first = chunks[0]!;
     this.#segment.file.write(offset, first);
@@ -32,12 +32,12 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/wal/src/recovery/judge.ts',
+        file: 'packages/store/wal/src/recovery/judge.ts',
         find: '    this.#at++;\n',
         replace: '    this.#at++;\n    if (this.torn !== undefined) return;\n',
       },
       {
-        file: 'packages/wal/src/recovery/judge.ts',
+        file: 'packages/store/wal/src/recovery/judge.ts',
         find: "if (this.#at < this.#lastBatch || item === this.#first) return 'rot';",
         replace: "if (this.#at < this.#lastBatch || item === this.#first) return 'torn';",
       },
@@ -53,7 +53,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/wal/src/recovery/judge.ts',
+        file: 'packages/store/wal/src/recovery/judge.ts',
         find: "if (item.kind === 'batch' && isWhole(item.check)) {",
         replace: "if (item.kind === 'batch') {",
       },
@@ -69,7 +69,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/wal/src/segment-file.ts',
+        file: 'packages/store/wal/src/segment-file.ts',
         find: '  disk.syncDirectory(directory);\n',
         replace: '',
       },
@@ -82,7 +82,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     reference: { text: 'etcd #2470: open wal error: wal: file not found', url: 'https://github.com/etcd-io/etcd/issues/2470' },
     edits: [
       {
-        file: 'packages/wal/src/log.ts',
+        file: 'packages/store/wal/src/log.ts',
         find: 'this.#dropSegments(batch.dropThrough);',
         replace: 'this.#dropSegments(this.#droppableThrough());',
       },
@@ -96,7 +96,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       text: 'Alagappan et al. 2018, Protocol-Aware Recovery',
       url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',
     },
-    edits: [{ file: 'packages/wal/src/recovery/judge.ts', find: '  judge.measure(scanned);\n', replace: '' }],
+    edits: [{ file: 'packages/store/wal/src/recovery/judge.ts', find: '  judge.measure(scanned);\n', replace: '' }],
   },
   {
     ...common,
@@ -106,7 +106,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       text: 'Alagappan et al. 2018, Protocol-Aware Recovery',
       url: 'https://www.usenix.org/conference/fast18/presentation/alagappan',
     },
-    edits: [{ file: 'packages/wal/src/open.ts', find: 'readCloseMark(disk, options)', replace: '0' }],
+    edits: [{ file: 'packages/store/wal/src/open.ts', find: 'readCloseMark(disk, options)', replace: '0' }],
   },
   {
     ...common,
@@ -117,7 +117,11 @@ export const LOG_MUTANTS: readonly Mutant[] = [
       url: 'https://github.com/tikv/raft-engine/issues/141',
     },
     edits: [
-      { file: 'packages/wal/src/log.ts', find: 'if (group.recorded) writeDropGroup(', replace: 'if (false) writeDropGroup(' },
+      {
+        file: 'packages/store/wal/src/log.ts',
+        find: 'if (group.recorded) writeDropGroup(',
+        replace: 'if (false) writeDropGroup(',
+      },
     ],
   },
   {
@@ -130,7 +134,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/wal/src/log.ts',
+        file: 'packages/store/wal/src/log.ts',
         find: '{ ...identity, truncateFrom: undefined, entries, hardState: undefined }',
         replace: '{ ...identity, truncateFrom: index > group.epochStart ? index : undefined, entries, hardState: undefined }',
       },

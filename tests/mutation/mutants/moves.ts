@@ -13,7 +13,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     search: { kind: 'moves' },
     edits: [
       {
-        file: 'packages/recovery/src/fleet/moves/turn.ts',
+        file: 'packages/recovery/fleet/src/moves/turn.ts',
         find: 'if (!isDown) return false;',
         replace: 'if (!isDown) return true;',
       },

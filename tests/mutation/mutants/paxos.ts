@@ -11,7 +11,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport 2001, section 2.5', url: SIMPLE },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/elections.ts',
+        file: 'packages/store/consensus/src/paxos/elections.ts',
         find: "state.outbox.sendOnceStored(from, { kind: 'promise'",
         replace: "state.outbox.send(from, { kind: 'promise'",
       },
@@ -24,7 +24,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport 2001, section 2.5', url: SIMPLE },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/following.ts',
+        file: 'packages/store/consensus/src/paxos/following.ts',
         find: 'promises.durable.history === history && (log.allStored',
         replace: 'true || (log.allStored',
       },
@@ -37,7 +37,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport 2001, section 2.2', url: SIMPLE },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/slots.ts',
+        file: 'packages/store/consensus/src/paxos/slots.ts',
         find: 'than === undefined || ballotOf(slot) > ballotOf(than)',
         replace: 'than === undefined || ballotOf(slot) < ballotOf(than)',
       },
@@ -53,7 +53,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/elections.ts',
+        file: 'packages/store/consensus/src/paxos/elections.ts',
         find: 'baseRound, more, entries });',
         replace: 'baseRound, more, entries: entries.map((entry) => ({ ...entry, ballot: round })) });',
       },
@@ -66,7 +66,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport 2001, section 3', url: SIMPLE },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/leadership.ts',
+        file: 'packages/store/consensus/src/paxos/leadership.ts',
         find: 'slots.forEach(take);',
         replace: '',
       },
@@ -79,7 +79,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport 2001, section 2.2', url: SIMPLE },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/following.ts',
+        file: 'packages/store/consensus/src/paxos/following.ts',
         find: '  state.held = state.commit;\n  state.beyond = NONE;\n',
         replace: '',
       },
@@ -95,7 +95,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/phase-one.ts',
+        file: 'packages/store/consensus/src/paxos/phase-one.ts',
         find: 'hearing.complete = !message.more;',
         replace: 'hearing.complete = true;',
       },
@@ -111,7 +111,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/commit.ts',
+        file: 'packages/store/consensus/src/paxos/commit.ts',
         find: 'leader.pastIsClosed && state.commit >= leader.recovered;',
         replace: 'true;',
       },
@@ -127,7 +127,7 @@ export const PAXOS_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/consensus/src/paxos/leadership.ts',
+        file: 'packages/store/consensus/src/paxos/leadership.ts',
         find: 'slot.ballot! >= least && ',
         replace: '',
       },

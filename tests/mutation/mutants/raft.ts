@@ -12,7 +12,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Ongaro 2014, section 3.8: what a server must persist before it answers', url: DISSERTATION },
     edits: [
       {
-        file: 'packages/consensus/src/raft/elections.ts',
+        file: 'packages/store/consensus/src/raft/elections.ts',
         find: "state.outbox.sendOnceStored(from, { kind: 'vote-answer', round, granted: true",
         replace: "state.outbox.send(from, { kind: 'vote-answer', round, granted: true",
       },
@@ -23,7 +23,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     name: 'vote-kept-in-memory',
     why: 'A restarted voter forgets its vote and elects a second leader in the same term.',
     reference: { text: 'Ongaro 2014, section 3.8', url: DISSERTATION },
-    edits: [{ file: 'packages/consensus/src/common/core.ts', find: 'vote: hardState.vote,', replace: 'vote: undefined,' }],
+    edits: [{ file: 'packages/store/consensus/src/common/core.ts', find: 'vote: hardState.vote,', replace: 'vote: undefined,' }],
   },
   {
     ...common,
@@ -32,7 +32,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Ongaro 2014, section 3.6.2', url: DISSERTATION },
     edits: [
       {
-        file: 'packages/consensus/src/raft/commit.ts',
+        file: 'packages/store/consensus/src/raft/commit.ts',
         find: `if (reached <= state.commit || state.log.roundAt(reached) !== state.round) return;
   assert(reached >= leader.firstOwn, 'an own entry is not older than the leadership', () => ({
     reached,
@@ -49,7 +49,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Ongaro 2014, section 3.8', url: DISSERTATION },
     edits: [
       {
-        file: 'packages/consensus/src/raft/following.ts',
+        file: 'packages/store/consensus/src/raft/following.ts',
         find: 'isDurable: ({ verified, log }) => verified <= log.stored,',
         replace: 'isDurable: ({ verified, log }) => verified <= log.last,',
       },
@@ -62,7 +62,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Ongaro 2014, section 10.2.1', url: DISSERTATION },
     edits: [
       {
-        file: 'packages/consensus/src/raft/commit.ts',
+        file: 'packages/store/consensus/src/raft/commit.ts',
         find: 'voter === state.self ? state.log.stored :',
         replace: 'voter === state.self ? state.log.last :',
       },
@@ -75,7 +75,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     reference: { text: 'etcd #741: stale reads from a deposed leader', url: 'https://github.com/etcd-io/etcd/issues/741' },
     edits: [
       {
-        file: 'packages/consensus/src/common/reads.ts',
+        file: 'packages/store/consensus/src/common/reads.ts',
         find: 'const confirmed = reachedByMajority(state.voters.map((id) => leader.progress.get(id)?.acknowledged ?? state.sequence));',
         replace: 'const confirmed = state.sequence;',
       },
@@ -88,7 +88,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     reference: { text: 'etcd #7331: ReadIndex may read stale value', url: 'https://github.com/etcd-io/etcd/issues/7331' },
     edits: [
       {
-        file: 'packages/consensus/src/raft/commit.ts',
+        file: 'packages/store/consensus/src/raft/commit.ts',
         find: 'state.commit >= leader.firstOwn;',
         replace: 'state.commit >= leader.firstOwn || true;',
       },
@@ -104,7 +104,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/consensus/src/common/reads.ts',
+        file: 'packages/store/consensus/src/common/reads.ts',
         find: "state.stopSign !== undefined) return 'none';\n  state.sequence++;",
         replace: "state.stopSign !== undefined) return 'none';",
       },
@@ -120,7 +120,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     },
     edits: [
       {
-        file: 'packages/consensus/src/raft/following.ts',
+        file: 'packages/store/consensus/src/raft/following.ts',
         find: 'advanceCommit(state, lower(message.commit, state.verified));',
         replace: 'advanceCommit(state, lower(message.commit, state.log.last));',
       },

@@ -12,12 +12,12 @@ export const RECONFIGURATION_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport, Malkhi, Zhou 2010, Reconfiguring a State Machine: stoppable state machines', url: STOPPABLE },
     edits: [
       {
-        file: 'packages/consensus/src/reconfiguration/ending.ts',
+        file: 'packages/store/consensus/src/reconfiguration/ending.ts',
         find: 'effects.commit.slice(0, at + 1)',
         replace: 'effects.commit.slice()',
       },
       {
-        file: 'packages/consensus/src/reconfiguration/ending.ts',
+        file: 'packages/store/consensus/src/reconfiguration/ending.ts',
         find: 'endNamedBy(state, last!)',
         replace: 'endNamedBy(state, commit[at]!)',
       },
@@ -30,7 +30,7 @@ export const RECONFIGURATION_MUTANTS: readonly Mutant[] = [
     reference: { text: 'Lamport, Malkhi, Zhou 2010, Reconfiguring a State Machine', url: STOPPABLE },
     edits: [
       {
-        file: 'packages/consensus/src/reconfiguration/end-announcement.ts',
+        file: 'packages/store/consensus/src/reconfiguration/end-announcement.ts',
         find: 'announcement?.decided === true',
         replace: 'announcement !== undefined',
       },

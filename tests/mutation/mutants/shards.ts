@@ -2,7 +2,7 @@
 // recovery of a shard.
 import type { Mutant, Search } from '../mutant.js';
 
-const SHARDS = 'packages/store/src/shards';
+const SHARDS = 'packages/store/store/src/shards';
 
 const REPLICA_IDS = {
   text: 'the replica ids and tombstones of CockroachDB',
@@ -54,7 +54,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     'A late message for a shard makes its member open an empty replica.',
     REPLICA_IDS,
     {
-      file: 'packages/store/src/member-inbox.ts',
+      file: 'packages/store/store/src/member-inbox.ts',
       find: 'const group = groups.at(id);',
       replace: `const group = groups.at(id);
     if (group === undefined) shards.replicas.openFor(shards.table, id, branch);`,
@@ -87,7 +87,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     'A returning founder takes its empty replica for a voter of the first epoch.',
     REPLICA_IDS,
     {
-      file: 'packages/store/src/group/create-replica.ts',
+      file: 'packages/store/store/src/group/create-replica.ts',
       find: 'addedIn: shard?.addedIn,',
       replace: '',
     },
@@ -148,7 +148,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     'A relayed write whose link is lost is sent to another replica.',
     RETRIES,
     {
-      file: 'packages/store/src/api/keyspaces/relayed-call.ts',
+      file: 'packages/store/store/src/api/keyspaces/relayed-call.ts',
       find: "this.#repeatable = method.kind !== 'unary' || method.undecided === undefined;",
       replace: 'this.#repeatable = true;',
     },
@@ -175,7 +175,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     { file: `${SHARDS}/table-trust.ts`, find: '#absences = 1;', replace: '#absences = 0;' },
     // The barrier for the roles would hide the defect from members that reach nobody else.
     {
-      file: 'packages/store/src/api/keyspaces/router.ts',
+      file: 'packages/store/store/src/api/keyspaces/router.ts',
       find: 'const isConfirmed = routing.confirmed.includes(users);',
       replace: 'const isConfirmed = true;',
     },

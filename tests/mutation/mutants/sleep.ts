@@ -1,9 +1,9 @@
 // One mutant for each numbered rule of docs/contributing/adr/0027-idle-shards-sleep.md.
 import type { Mutant, Search } from '../mutant.js';
 
-const SLEEP = 'packages/store/src/shards/sleep.ts';
-const SCHEDULE = 'packages/store/src/shards/schedule.ts';
-const GROUP = 'packages/store/src/group/group.ts';
+const SLEEP = 'packages/store/store/src/shards/sleep.ts';
+const SCHEDULE = 'packages/store/store/src/shards/schedule.ts';
+const GROUP = 'packages/store/store/src/group/group.ts';
 
 const reference = {
   text: 'TiKV, whose sleeping regions missed a wake-up',
@@ -26,7 +26,7 @@ export const SLEEP_MUTANTS: readonly Mutant[] = [
     'closed-replica-listed',
     'followers wake when their leader is no longer listed',
     'A member goes on listing a replica that it has closed, so the followers sleep without a leader.',
-    { file: 'packages/store/src/shards/replicas.ts', find: 'this.#host.closing(replica.group);', replace: '' },
+    { file: 'packages/store/store/src/shards/replicas.ts', find: 'this.#host.closing(replica.group);', replace: '' },
   ),
   mutant(
     'changed-list-wakes-nobody',
@@ -72,7 +72,7 @@ export const SLEEP_MUTANTS: readonly Mutant[] = [
     'lease-clock-sleeps',
     'a lease in a sleeping shard expires on time',
     'The leases of a shard take its sleep for a stall of the process, and last ten times as long.',
-    { file: 'packages/store/src/group/wiring.ts', find: 'clock: host.leaseClock,', replace: '' },
+    { file: 'packages/store/store/src/group/wiring.ts', find: 'clock: host.leaseClock,', replace: '' },
   ),
   mutant('no-upkeep-asleep', 'a sleeping shard flushes its state', 'A replica that sleeps never flushes its last writes.', {
     file: SLEEP,

@@ -9,13 +9,13 @@ const LEASES = {
 
 /** The bug needs both edits: a deposed leader keeps counting down its leases, and forwards the expiries to the new leader. */
 const COUNTS_ON: Edit = {
-  file: 'packages/store/src/group/leases/leases.ts',
+  file: 'packages/store/store/src/group/leases/leases.ts',
   find: "this.#lessor.observe(role === 'leader' && ready && isOpen ? termOf(status) : undefined, this.#host.now());",
   replace: "if (role === 'leader' && ready) this.#lessor.observe(termOf(status), this.#host.now());",
 };
 
 const FORWARDS: Edit = {
-  file: 'packages/store/src/group/leases/leases.ts',
+  file: 'packages/store/store/src/group/leases/leases.ts',
   find: `    if (termOf(status) !== term) return false;
     const { epoch, round } = status;`,
   replace: `    const { epoch, round, leader } = status;
@@ -32,7 +32,7 @@ const FORWARDS: Edit = {
 };
 
 const ANSWERS_DEADLINE_EXCEEDED: Edit = {
-  file: 'packages/grpc/src/call.ts',
+  file: 'packages/store/grpc/src/call.ts',
   find: 'undecidedOf(this.#method) ?? DEADLINE',
   replace: 'DEADLINE',
 };
@@ -52,7 +52,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     edits: [
       ANSWERS_DEADLINE_EXCEEDED,
       {
-        file: 'packages/grpc/src/deadlines.ts',
+        file: 'packages/store/grpc/src/deadlines.ts',
         find: 'const deadline = new Deadline(owner, tickOf(this.#now() + delay) + 1);',
         replace: `if (this.#count === 0) this.#tick = tickOf(this.#now());
     const deadline = new Deadline(owner, this.#tick + tickOf(delay) + 2);`,
@@ -78,7 +78,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     search: LEASES,
     edits: [
       {
-        file: 'packages/store/src/group/leases/leases.ts',
+        file: 'packages/store/store/src/group/leases/leases.ts',
         find: 'this.#host.read({ ready: () => finish(this.#lessor.term === term), failed: () => finish(false) });',
         replace: 'reply(this.#answersTo(questions));',
       },
@@ -106,7 +106,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     search: { kind: 'simulator', protocol: 'raft', workloads: [], faults: ['slow-death'] },
     edits: [
       {
-        file: 'packages/store/src/group/storage-maintenance.ts',
+        file: 'packages/store/store/src/group/storage-maintenance.ts',
         find: 'if (applied.index > this.#callbacks.durableIndex()) return;',
         replace: '',
       },

@@ -15,7 +15,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(4643, 'committed txns may be improperly truncated if a follower crashes between currentEpoch and the txns'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/synchronization.ts',
+        file: 'packages/store/consensus/src/zab/synchronization.ts',
         find: "  session.stage = 'synchronization';\n",
         replace: "  session.stage = 'synchronization';\n  state.history = state.round;\n",
       },
@@ -28,7 +28,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(4646, 'committed txns may still be lost if followers crash after the ACK of NEWLEADER'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/following.ts',
+        file: 'packages/store/consensus/src/zab/following.ts',
         find: 'isDurable: ({ promises, history, verified, log }) => promises.durable.history === history && verified <= log.stored,',
         replace: 'isDurable: () => true,',
       },
@@ -41,7 +41,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(2307, 'acceptedEpoch is less than the currentEpoch'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/discovery.ts',
+        file: 'packages/store/consensus/src/zab/discovery.ts',
         find: "state.outbox.sendOnceStored(leader, { kind: 'ack-epoch'",
         replace: "state.outbox.send(leader, { kind: 'ack-epoch'",
       },
@@ -54,7 +54,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(1154, 'data inconsistency when the node with the highest zxid is not present at the election'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/elections.ts',
+        file: 'packages/store/consensus/src/zab/elections.ts',
         find: 'claim.history - history || claim.lastRound',
         replace: 'claim.lastRound',
       },
@@ -67,7 +67,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(2846, 'leader follower sync with on disk txns can possibly lead to data inconsistency'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/synchronization.ts',
+        file: 'packages/store/consensus/src/zab/synchronization.ts',
         find: `    assert(mode === 'trunc', 'a DIFF cuts nothing', () => ({ last: log.last, verified }));
     cutFrom(state, following(verified));`,
         replace: '',
@@ -81,7 +81,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(3911, 'data inconsistency caused by DIFF sync uncommitted log'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/commit.ts',
+        file: 'packages/store/consensus/src/zab/commit.ts',
         find: '  if (!hasSynchronized(state, leader, voter)) return noIndex;\n',
         replace: '',
       },
@@ -94,7 +94,7 @@ export const ZAB_MUTANTS: readonly Mutant[] = [
     reference: jira(4394, 'apply only committed requests in sync with leader before NEWLEADER ACK'),
     edits: [
       {
-        file: 'packages/consensus/src/zab/commit.ts',
+        file: 'packages/store/consensus/src/zab/commit.ts',
         find: "leader.phase === 'broadcast' && log.roundAt(commit) !== noRound",
         replace: 'log.roundAt(commit) !== noRound',
       },

@@ -1,7 +1,7 @@
 import { memoryPagesHome } from '@reknit/mvcc';
 import * as fc from 'fast-check';
-import { scrubWithHiddenRow } from '../../../packages/mvcc/test/support/hidden-row.js';
-import { historyOf, runHistory } from '../../../packages/mvcc/test/support/model-run.js';
+import { scrubWithHiddenRow } from '../../../packages/store/mvcc/test/support/hidden-row.js';
+import { historyOf, runHistory } from '../../../packages/store/mvcc/test/support/model-run.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 /** The histories are long enough to read compacted revisions again. */

@@ -4,8 +4,8 @@ import { deepStrictEqual, ok } from 'node:assert/strict';
 import { createWorld, SECTOR_BYTES } from '@reknit/runtime/simulated';
 import type { GroupId, Wal } from '@reknit/wal';
 import * as fc from 'fast-check';
-import { runScenario, scenario } from '../../../packages/wal/test/crash-run.js';
-import { allReadable, appendOf, Bench, contentOf, entryOf, identityOf } from '../../../packages/wal/test/support.js';
+import { runScenario, scenario } from '../../../packages/store/wal/test/crash-run.js';
+import { allReadable, appendOf, Bench, contentOf, entryOf, identityOf } from '../../../packages/store/wal/test/support.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 const KEEP_SECTOR = [0, 0.5, 1] as const;

@@ -1,4 +1,4 @@
-import { epochRandomRun } from '../../../packages/consensus/test/support/epoch-random-run.js';
+import { epochRandomRun } from '../../../packages/store/consensus/test/support/epoch-random-run.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 /** This is enough for several changes of voters and protocol. */

@@ -1,4 +1,4 @@
-import { SCENARIOS } from '../../../packages/store/test/shards/rules.js';
+import { SCENARIOS } from '../../../packages/store/store/test/shards/rules.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 serveSearch<'shards'>(({ scenario }, seed) => {

@@ -1,5 +1,5 @@
 import { protocols } from '@reknit/consensus';
-import { walk } from '../../../packages/consensus/test/support/walk.js';
+import { walk } from '../../../packages/store/consensus/test/support/walk.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 serveSearch<'walks'>((search, seed) => {

@@ -1,6 +1,6 @@
 import { memoryPagesHome } from '@reknit/mvcc';
 import * as fc from 'fast-check';
-import { runWatchHistory, watchHistory } from '../../../packages/mvcc/test/support/watch-run.js';
+import { runWatchHistory, watchHistory } from '../../../packages/store/mvcc/test/support/watch-run.js';
 import { messageOf, serveSearch } from '../worker.js';
 
 serveSearch<'watches'>(async (_search, seed) => {

@@ -1,7 +1,7 @@
 // The same faults in Debian's servers and in an app, under Reknit itself and under each owner. Each must get the same root cause.
 // A kill for lack of memory needs a kernel with memory limits, so it is in tests/systemd/out-of-memory.test.ts.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Incident, RootCause } from '@reknit/recovery';
+import type { Incident, RootCause } from '@reknit/model';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { CHECKOUT, Machine } from '../../owners/machine.js';
 import { RUNNERS, type Service, SITE } from '../../owners/runners.js';

@@ -1,5 +1,7 @@
 // Judges one edit by what the checker saw before, during and after it. Pure.
-import { type Change, componentOf } from '@reknit/recovery/rollout';
+
+import { componentOf } from '@reknit/model';
+import type { Change } from '@reknit/rollout';
 import type { Host } from '../world.js';
 import type { Edit, File } from './draw.js';
 

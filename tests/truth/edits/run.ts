@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { applyFile } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
-import type { Change } from '@reknit/recovery/rollout';
+import type { Change } from '@reknit/rollout';
 // An apply imports this when it first tries a backup, which would take virtual time.
 import '../../../packages/operations/src/backup/try-backup-place.js';
 import { OPERATOR } from '../virtual/commands.js';

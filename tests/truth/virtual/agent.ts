@@ -2,14 +2,14 @@
 // its data directory are real. The journal, the sockets and the processes are simulated.
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { ChannelSpec } from '@reknit/config';
-import { ReplicationDrivers } from '@reknit/drivers';
+import type { PageChannel } from '@reknit/health';
 import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig, unmarkStopping } from '@reknit/host/agent';
 import { askAgent, namedStartDeclaration, planUp, readLayout, readSettingsFile } from '@reknit/operations/cluster';
 import { OperationError } from '@reknit/operations/common';
 import { routeOf } from '@reknit/operations/fleet';
 import { runOn } from '@reknit/operations/platform';
 import { stopFleet } from '@reknit/operations/stop-fleet';
-import type { PageChannel } from '@reknit/recovery';
+import { ReplicationDrivers } from '@reknit/programs';
 import type { Logger, Runtime } from '@reknit/runtime';
 import { channelOf } from '../../../packages/host/src/agent/pages.js';
 // The operations import this when they first read a file, which would take virtual time.

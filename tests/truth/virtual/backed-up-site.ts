@@ -1,6 +1,7 @@
 // A database with a verified backup, under three production agents in virtual time.
+
+import type { HealthCondition } from '@reknit/health';
 import { backUpDatabase, restoreDatabase } from '@reknit/operations/cluster';
-import type { HealthCondition } from '@reknit/recovery';
 import { expect } from 'vitest';
 import { BackupChecker } from '../database-backup.js';
 import { openPages } from '../timeline.js';

@@ -11,7 +11,7 @@ import { askAgent, changeRestraints, nearestDirectory, switchOver } from '@rekni
 import { drainHost, rebalance, undrainHost } from '@reknit/operations/moves';
 import { approvePlan, giveOrder } from '@reknit/operations/orders';
 import { startInstances, stopInstances } from '@reknit/operations/stop-start';
-import { fingerprintOf } from '@reknit/recovery';
+import { fingerprintOf } from '@reknit/repair';
 import type { Command } from '../world.js';
 
 const ignore = (): void => undefined;

@@ -4,13 +4,13 @@ import {
   type BackedUpDriver,
   type BackupDriver,
   type BackupSchedule,
-  type Call,
   generationOf,
   historyOf,
   MAIN_HISTORY,
   originOf,
   withGeneration,
-} from '@reknit/recovery';
+} from '@reknit/failover';
+import type { Call } from '@reknit/model';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Database } from '../../../packages/simulator/src/failover/database.js';
 import type { PlaceFault } from '../world.js';

@@ -1,9 +1,12 @@
 // The instances of `db`: the simulator's model of a database, its driver and its clients, in the processes that the agents start.
 
 import { resolve } from 'node:path';
-import { instantiate, type ProcessComponent, type ProcessDriver, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import { historyOf } from '@reknit/failover';
 import type { AgentPlatform } from '@reknit/host/agent';
-import { historyOf } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
+import type { ProcessDriver } from '@reknit/programs';
 import type { Clock } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
 import { type AllowedLoss, Clients } from '../../../packages/simulator/src/failover/clients.js';

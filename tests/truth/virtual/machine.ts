@@ -1,7 +1,9 @@
 // One host below its agent: the processes that run on it, how they answer, and what the drivers can find out about them.
 import type { Millis } from '@reknit/base';
-import { LAUNCH_VARIABLE, type MarkedProcess, type ProcessPlatform } from '@reknit/drivers';
-import type { FencingWatchdog, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import type { ProbeAnswer, ProbeSpec } from '@reknit/diagnosis';
+import { LAUNCH_VARIABLE, type MarkedProcess } from '@reknit/linux';
+import type { FencingWatchdog } from '@reknit/model';
+import type { ProcessPlatform } from '@reknit/programs';
 import type { Clock, ProcessExit, Processes, ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
 import { BREAKAGES, type Breakage, HOSTS, type Host, JOB, UNMIGRATED } from '../world.js';

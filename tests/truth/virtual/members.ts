@@ -2,8 +2,8 @@
 // with a keyspace have it in place of the model of store.ts.
 import { createHash } from 'node:crypto';
 import { utf8Decode, utf8Encode } from '@reknit/base';
-import type { HttpOutcome } from '@reknit/drivers';
 import type { HttpHandler } from '@reknit/grpc';
+import type { HttpOutcome } from '@reknit/members';
 import { type MemoryPagesHome, memoryPagesHome, type Pages, type PagesHome } from '@reknit/mvcc';
 import { DiskError, type Runtime } from '@reknit/runtime';
 import { ProcessEndedError, type World } from '@reknit/runtime/simulated';

@@ -1,8 +1,8 @@
 // What the drivers of a virtual agent use in place of sockets and /proc. Answers come on the agent's clock, so a dead agent gets none.
 
 import type { Millis } from '@reknit/base';
-import type { HttpOutcome, NodePlatform } from '@reknit/drivers';
-import type { Instruments, ProbeAnswer } from '@reknit/recovery';
+import type { Instruments, ProbeAnswer } from '@reknit/diagnosis';
+import type { HttpOutcome, NodePlatform } from '@reknit/members';
 import type { Runtime } from '@reknit/runtime';
 import type { HostMachine } from './machine.js';
 import { SECRET } from './solo-member.js';

@@ -3,22 +3,22 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Millis } from '@reknit/base';
+import type { Engine } from '@reknit/engine';
 import type { AgentPlatform } from '@reknit/host/agent';
-import type { Engine } from '@reknit/recovery';
 import type { Clock, Runtime } from '@reknit/runtime';
-import { startBalancer } from '../../../packages/drivers/src/proxy/balancer.js';
-import { LIST_VARIABLE } from '../../../packages/drivers/src/proxy/instance-list.js';
-import { PATHS_VARIABLE, Paths } from '../../../packages/drivers/src/proxy/paths.js';
-import type { ProxyPlatform } from '../../../packages/drivers/src/proxy/platform.js';
-import { startProxy } from '../../../packages/drivers/src/proxy/proxy.js';
+import { startBalancer } from '../../../packages/drivers/proxy/src/balancer.js';
+import { LIST_VARIABLE } from '../../../packages/drivers/proxy/src/instance-list.js';
+import { PATHS_VARIABLE, Paths } from '../../../packages/drivers/proxy/src/paths.js';
+import type { ProxyPlatform } from '../../../packages/drivers/proxy/src/platform.js';
+import { startProxy } from '../../../packages/drivers/proxy/src/proxy.js';
 import {
   type Address,
   ROUTE_WAIT_MS,
   type Route,
   type RouteAnswer,
   waitValueOf,
-} from '../../../packages/drivers/src/proxy/route-protocol.js';
-import { ANSWER_MS_MAX } from '../../../packages/drivers/src/proxy/route-watch.js';
+} from '../../../packages/drivers/proxy/src/route-protocol.js';
+import { ANSWER_MS_MAX } from '../../../packages/drivers/proxy/src/route-watch.js';
 import { type Component, HOSTS, type Host, type Request } from '../world.js';
 import { PROGRAMS } from './config.js';
 import type { Running } from './machine.js';

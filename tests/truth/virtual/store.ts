@@ -8,7 +8,6 @@
 // An external store is the same without processes. Every host reaches it, unless it is lost or the host is cut off.
 import type { Millis } from '@reknit/base';
 import type { StreamEnd } from '@reknit/client';
-import { type HttpOutcome, type HttpQuestion, proofOf } from '@reknit/drivers';
 import {
   createMember,
   createMemberListResponse,
@@ -18,6 +17,8 @@ import {
   encodeStatusResponse,
 } from '@reknit/etcd-api';
 import { Status } from '@reknit/grpc';
+import type { HttpQuestion } from '@reknit/linux';
+import { type HttpOutcome, proofOf } from '@reknit/members';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
 import type { HoldingsReport } from '@reknit/store';

@@ -1,7 +1,6 @@
 // Traces a failure again from recorded facts, without any server.
 import { say } from '@reknit/base/codes';
-import type { RootCause } from '@reknit/recovery';
-import { type Recorded as Account, type BaseFact, joinFacts } from '@reknit/recovery/account';
+import { joinFacts } from '@reknit/diagnosis';
 import {
   baseFactsOf,
   type CauseFacts,
@@ -12,7 +11,9 @@ import {
   type Testimony,
   testimonyOf,
   traceFailure,
-} from '@reknit/recovery/causes';
+} from '@reknit/diagnosis/causes';
+import type { Recorded as Account } from '@reknit/health';
+import type { BaseFact, RootCause } from '@reknit/model';
 
 export interface Recorded {
   readonly host: string;

@@ -1,6 +1,6 @@
 // Scores the tracing of failures through chains of services. ../README.md describes it.
 import { resolve } from 'node:path';
-import type { RootCause } from '@reknit/recovery';
+import type { RootCause } from '@reknit/model';
 import { omissionsIn } from '../base-check.js';
 import { finishInside, forEachBatch, inBatches, runIsolated, type ScoringOptions } from '../isolation.js';
 import { writeRecording } from '../recordings.js';

@@ -1,5 +1,5 @@
 // Judges the answers to one scenario.
-import type { RootCause } from '@reknit/recovery';
+import type { RootCause } from '@reknit/model';
 import type { Scenario } from './scenario.js';
 
 const DESTRUCTIVE = /\b(?:rm|delete|kill|chmod|evict|pg_terminate_backend|undo|rollback|correct the code)\b/;

@@ -1,8 +1,9 @@
 // `reknit approve|reject|ack ID`: an operator's answer to an incident.
 
+import { type Incident, isFailover } from '@reknit/model';
 import { askAgent } from '@reknit/operations/cluster';
 import { type ApprovalOptions, approvePlan } from '@reknit/operations/orders';
-import { describePlan, type Incident, isFailover } from '@reknit/recovery';
+import { describePlan } from '@reknit/repair';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';

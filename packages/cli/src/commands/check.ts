@@ -2,7 +2,7 @@
 import { printable } from '@reknit/base';
 import { checkReplicas } from '@reknit/operations/check';
 import type { MemberScrub } from '@reknit/operations/cluster';
-import type { ReplicaComparison } from '@reknit/recovery';
+import type { ReplicaComparison } from '@reknit/repair';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';

@@ -1,8 +1,8 @@
 // `reknit copies`.
 import { isoTime } from '@reknit/base';
+import type { CopyState } from '@reknit/engine';
 import { chooseCopy, listCopies, planChoice } from '@reknit/operations/cluster';
 import { invalidError, OperationError } from '@reknit/operations/common';
-import type { CopyState } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { RoutedFlags } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';

@@ -1,8 +1,8 @@
 // `reknit backup` and `reknit restore` with `--component`.
 import { isoTime, shellWord } from '@reknit/base';
+import { type BackupListing, type DatabaseRestore, describeHistory, MAIN_HISTORY } from '@reknit/failover';
 import { backUpDatabase, declaredAt, restoreDatabase, siteOf } from '@reknit/operations/cluster';
 import { formatBytes, formatElapsed } from '@reknit/operations/common';
-import { type BackupListing, type DatabaseRestore, describeHistory, MAIN_HISTORY } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { RoutedFlags } from '../flag-values.js';
 import { exactText } from '../moment.js';

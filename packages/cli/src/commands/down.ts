@@ -1,5 +1,6 @@
 // `reknit down`: stops everything of a data directory in order, whether `reknit up` and the agent still run or not.
 
+import type { MoveStep } from '@reknit/fleet';
 import { isStopping } from '@reknit/host/agent';
 import { takeSystemd } from '@reknit/host/systemd';
 import {
@@ -17,7 +18,6 @@ import { type Route, routeOf } from '@reknit/operations/fleet';
 import { planStop } from '@reknit/operations/moves';
 import { withContainersSettled } from '@reknit/operations/settle-containers';
 import { dependenciesIn, type HostStop, stopFleet, stopOtherHost } from '@reknit/operations/stop-fleet';
-import type { MoveStep } from '@reknit/recovery';
 import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
 import type { ConfirmFlag, RoutedFlags } from '../flag-values.js';

@@ -3,7 +3,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { attempt, shellWord } from '@reknit/base';
-import { restoreLimits } from '@reknit/drivers';
 import { componentsDirectory, exposedSecretWarning, type Goal, ownRemoval } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { type Systemd, takeSystemd } from '@reknit/host/systemd';
@@ -27,6 +26,7 @@ import {
 } from '@reknit/operations/cluster';
 import { reasonOf, sleep } from '@reknit/operations/common';
 import { withContainersSettled } from '@reknit/operations/settle-containers';
+import { restoreLimits } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { EXIT } from '../exit-codes.js';
 import { findWrappers } from '../invocation.js';

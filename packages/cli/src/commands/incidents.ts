@@ -1,5 +1,7 @@
 // `reknit incidents` and `reknit incident ID`.
 
+import type { SubjectStatus } from '@reknit/health';
+import { type Incident, isFinal, isPlannedChange } from '@reknit/model';
 import {
   type FoundCluster,
   findCluster,
@@ -10,7 +12,6 @@ import {
   task,
 } from '@reknit/operations/cluster';
 import { dateTime, formatElapsed, plural } from '@reknit/operations/common';
-import { type Incident, isFinal, isPlannedChange, type SubjectStatus } from '@reknit/recovery';
 import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';

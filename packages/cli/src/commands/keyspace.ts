@@ -1,5 +1,6 @@
 // `reknit keyspace create`, `list`, `describe`, `disarm` and `delete`, and `reknit member drain`.
 import type { KeyspaceDescription, ShardDescription } from '@reknit/client';
+import { lacksMajority } from '@reknit/model';
 import { formatBytes, formatCount, plural } from '@reknit/operations/common';
 import {
   type CreateKeyspaceOptions,
@@ -16,7 +17,6 @@ import {
   drainMember,
   listKeyspaces,
 } from '@reknit/operations/keyspaces';
-import { lacksMajority } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';

@@ -1,11 +1,12 @@
 // `reknit restart`, `reload`, `repair` and `recreate`: they print what came of an order.
 
 import { means } from '@reknit/base/codes';
+import type { EngineEvent } from '@reknit/engine';
+import { type Incident, isClosed } from '@reknit/model';
 import { databaseWarnings, failedJobWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, type OrderResult, subjectsOfOrder } from '@reknit/operations/orders';
-import { type EngineEvent, type Incident, isClosed } from '@reknit/recovery';
 import { EXIT } from '../exit-codes.js';
 import type { ConfirmFlag, QueryOptions } from '../flag-values.js';
 import { note, printEvent } from '../output/events.js';

@@ -1,7 +1,8 @@
 // Turns the flags of `reknit run` into a component, which is read by the rules of reknit.yaml. Unlike in a file, the command is
 // not a template: the shell has already expanded it, so the program gets it literally. The port is in its environment.
-import type { ProcessComponent } from '@reknit/drivers';
+
 import { parseReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
 import { invalidError } from '@reknit/operations/common';
 
 export interface RunOptions {

@@ -1,5 +1,5 @@
 // `reknit run`: one component in the foreground, healed, without any file.
-import { serviceOfProcess } from '@reknit/drivers';
+
 import {
   acquireRunLock,
   completeSettings,
@@ -13,6 +13,7 @@ import {
 import { invalidError, plural } from '@reknit/operations/common';
 import type { Processes } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
+import { serviceOfProcess } from '@reknit/services';
 import { terminalFor } from '../output/terminal.js';
 import { runInForeground } from './foreground.js';
 import { componentOf, NAME_DEFAULT, type RunOptions } from './run-component.js';

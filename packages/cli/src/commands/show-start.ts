@@ -1,6 +1,7 @@
 // What `up` and `run` print: events and tables in the foreground, and a line for each component with `--detach`.
 import { shellWord } from '@reknit/base';
 import { means } from '@reknit/base/codes';
+import type { EngineEvent } from '@reknit/engine';
 import { type AgentStatus, componentsDirectory, type Goal } from '@reknit/host/agent';
 import {
   hasCluster,
@@ -11,7 +12,6 @@ import {
   readLastUp,
   type SupervisedCluster,
 } from '@reknit/operations/cluster';
-import type { EngineEvent } from '@reknit/recovery';
 import { addressOf, instanceRows, instanceTable } from '../output/components.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';

@@ -1,6 +1,8 @@
 // `reknit status`: the conditions of the whole fleet, each member's own status, and what the agent knows of its processes.
 
+import { noticesAmong } from '@reknit/health';
 import type { AgentStatus } from '@reknit/host/agent';
+import { isPlannedChange } from '@reknit/model';
 import {
   type ClusterStatus,
   declaredAt,
@@ -19,7 +21,6 @@ import {
 } from '@reknit/operations/cluster';
 import { formatBytes, formatCount, OperationError, warnings } from '@reknit/operations/common';
 import { planSentence } from '@reknit/operations/reconfigure';
-import { isPlannedChange, noticesAmong } from '@reknit/recovery';
 import * as v from 'valibot';
 import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';

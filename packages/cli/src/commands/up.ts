@@ -1,7 +1,7 @@
 // `reknit up`: nodes of a store, components, or both, in the foreground under one agent, until a signal.
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import {
   awaitOwnName,
   DATA_DEFAULT,

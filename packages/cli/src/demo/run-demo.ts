@@ -20,7 +20,9 @@ import {
   summarize,
 } from '@reknit/drill';
 import { CheckedLoad, type ClientFactory } from '@reknit/drill/load';
+import type { EngineEvent } from '@reknit/engine';
 import type { ProtocolName } from '@reknit/host/embedded';
+import type { Incident } from '@reknit/model';
 import {
   clusterIn,
   freeBlock,
@@ -31,7 +33,6 @@ import {
   SupervisedCluster,
 } from '@reknit/operations/cluster';
 import { formatCount, plural, sleep } from '@reknit/operations/common';
-import type { EngineEvent, Incident } from '@reknit/recovery';
 import { createNodeProcesses, supervisionObstacle } from '@reknit/runtime/node';
 import { nodeRows, nodeTable } from '../commands/member-table.js';
 import { EXIT } from '../exit-codes.js';

@@ -11,8 +11,8 @@ import {
   summarizeChain,
 } from '@reknit/drill';
 import { AgentError } from '@reknit/host/agent';
+import { type Incident, isClosed } from '@reknit/model';
 import { findAgent, type SupervisedCluster } from '@reknit/operations/cluster';
-import { type Incident, isClosed } from '@reknit/recovery';
 import { causeLines, labelledLines } from '../output/causes.js';
 import type { Terminal } from '../output/terminal.js';
 import { userName } from '../user-name.js';

@@ -1,5 +1,7 @@
 // The demo's short account of an incident: one line for each of its four steps. `--verbose` prints the agent's own events instead.
-import type { Check, EngineEvent, Incident } from '@reknit/recovery';
+
+import type { EngineEvent } from '@reknit/engine';
+import type { Check, Incident } from '@reknit/model';
 import { printEvent, tell } from '../output/events.js';
 import type { Terminal } from '../output/terminal.js';
 

@@ -1,7 +1,7 @@
 // Prints the summary of a demo.
 import type { ChainSummary, Summary } from '@reknit/drill';
+import type { Incident } from '@reknit/model';
 import { formatCount, formatElapsed } from '@reknit/operations/common';
-import type { Incident } from '@reknit/recovery';
 import type { Paint } from '../output/sanitize.js';
 import { renderTable } from '../output/table.js';
 import { showVerdict, type Terminal } from '../output/terminal.js';

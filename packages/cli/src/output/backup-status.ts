@@ -1,7 +1,8 @@
 // The lines of `reknit status` about the continuous backup.
+
+import type { HealthCondition } from '@reknit/health';
 import type { BackupReport } from '@reknit/host/agent';
 import { formatCount, formatElapsed } from '@reknit/operations/common';
-import type { HealthCondition } from '@reknit/recovery';
 import type { Paint } from './terminal.js';
 
 export function backupLines(paint: Paint, report: BackupReport, now: number): readonly string[] {

@@ -1,13 +1,6 @@
 // Prints a root cause, a notice or the loss of a host in the same way for every command: a headline, and labelled lines below it.
-import {
-  describeHostLoss,
-  describeRootCause,
-  type HostLoss,
-  namesIn,
-  type RootCause,
-  type SubjectNotice,
-} from '@reknit/recovery';
-import { type Account, accountRows } from '@reknit/recovery/account';
+import { type Account, accountRows, describeHostLoss, type HostLoss } from '@reknit/health';
+import { describeRootCause, namesIn, type RootCause, type SubjectNotice } from '@reknit/model';
 import type { Paint } from './terminal.js';
 
 export type Row = readonly [label: string, text: string];

@@ -1,21 +1,20 @@
 // The tables of components: their declarations, and the state of their instances.
 
-import { fillIn } from '@reknit/config';
-import { type ProcessComponent, subjectsOf, type Usage, usageByPid } from '@reknit/drivers';
-import type { AgentStatus } from '@reknit/host/agent';
-import { formatBytes, formatElapsed } from '@reknit/operations/common';
+import { fillIn, subjectsOf } from '@reknit/config';
 import {
   describeRole,
   type HealthCondition,
   type InstanceRole,
-  type KeptFiles,
-  keepsHost,
   type Standing,
   type SubjectStatus,
-  sayKeptFiles,
   standingIn,
   standingOf,
-} from '@reknit/recovery';
+} from '@reknit/health';
+import type { AgentStatus } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { type Usage, usageByPid } from '@reknit/linux';
+import { type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/model';
+import { formatBytes, formatElapsed } from '@reknit/operations/common';
 import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 

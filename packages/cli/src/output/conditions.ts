@@ -1,7 +1,6 @@
 // The first lines of `reknit status`: the verdict, and each condition that is not ok with its reason and its next command.
 
 import {
-  describeRootCause,
   describeState,
   type Health,
   type HealthCondition,
@@ -9,7 +8,8 @@ import {
   nounOf,
   problemsAmong,
   warningsAmong,
-} from '@reknit/recovery';
+} from '@reknit/health';
+import { describeRootCause } from '@reknit/model';
 import { labelledLines, lossLines, noticeLines, rowsOfAccount } from './causes.js';
 import type { Paint } from './terminal.js';
 

@@ -1,8 +1,10 @@
 // Prints the agent's events as they happen. Each line has a time, one of the four phases, the component and a sentence.
 
 import { means } from '@reknit/base/codes';
+import { classOf } from '@reknit/diagnosis';
+import type { EngineEvent } from '@reknit/engine';
+import type { PhaseKind } from '@reknit/model';
 import { clockTime } from '@reknit/operations/common';
-import { classOf, type EngineEvent, type PhaseKind } from '@reknit/recovery';
 import { rowsOfAccount } from './causes.js';
 import type { Paint } from './sanitize.js';
 import { pad, wrap } from './table.js';

@@ -1,7 +1,7 @@
 // Prints one incident in full: the symptoms, the diagnosis and its alternatives, the repair, the verification, and the time of
 // each.
 
-import { clockTime, dateTime, formatElapsed } from '@reknit/operations/common';
+import { accountOf } from '@reknit/health';
 import {
   type Diagnosis,
   describeRootCause,
@@ -11,8 +11,8 @@ import {
   type Mender,
   type PlanStep,
   verdictOf,
-} from '@reknit/recovery';
-import { accountOf } from '@reknit/recovery/account';
+} from '@reknit/model';
+import { clockTime, dateTime, formatElapsed } from '@reknit/operations/common';
 import { labelledLines, rowsOfAccount } from './causes.js';
 import { describeRelease } from './releases.js';
 import type { Paint } from './sanitize.js';

@@ -1,6 +1,7 @@
 // One incident on one screen: its root cause, what, since when, why, what was done, and the next command to type.
 
-import { dateTime, formatElapsed } from '@reknit/operations/common';
+import type { SubjectStatus } from '@reknit/health';
+import { accountOf } from '@reknit/health';
 import {
   describeChoice,
   describeRootCause,
@@ -10,10 +11,9 @@ import {
   isPlannedChange,
   lastWordsOf,
   nextCommand,
-  type SubjectStatus,
   verdictOf,
-} from '@reknit/recovery';
-import { accountOf } from '@reknit/recovery/account';
+} from '@reknit/model';
+import { dateTime, formatElapsed } from '@reknit/operations/common';
 import { rowsOfAccount } from './causes.js';
 import { describeRelease } from './releases.js';
 import { pad } from './table.js';

@@ -1,7 +1,8 @@
 // Prints what `reknit watch` has found: a line for each service, then the causes of the broken ones, and what could not be seen.
+
+import { describeRootCause } from '@reknit/model';
 import { plural } from '@reknit/operations/common';
 import { isBroken, type Look, type LookedService } from '@reknit/operations/watch';
-import { describeRootCause } from '@reknit/recovery';
 import { labelledLines, type Row, rowsOfAccount } from './causes.js';
 import { pad } from './table.js';
 import type { Paint } from './terminal.js';

@@ -1,5 +1,5 @@
 // Prints the moves of instances between hosts.
-import type { MoveStep } from '@reknit/recovery';
+import type { MoveStep } from '@reknit/fleet';
 import type { Terminal } from './terminal.js';
 
 export const DRY_RUN = '  This was a dry run: nothing was changed.';

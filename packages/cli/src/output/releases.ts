@@ -1,8 +1,8 @@
 // The lines that name releases. Components with the same release share a line.
 import type { AgentStatus } from '@reknit/host/agent';
+import type { DeployedRelease } from '@reknit/model';
 import type { PlannedRelease } from '@reknit/operations/apply';
 import { dateTime } from '@reknit/operations/common';
-import type { DeployedRelease } from '@reknit/recovery';
 
 function linesOf<Each extends { readonly component: string }>(all: readonly Each[], describe: (each: Each) => string): string[] {
   const componentsWith = (text: string): string[] => all.filter((each) => describe(each) === text).map((each) => each.component);

@@ -10,10 +10,11 @@ import {
   type RolloutReport,
   type Step,
 } from '@reknit/host/agent';
+import { componentOf } from '@reknit/model';
 import type { PlannedRelease } from '@reknit/operations/apply';
 import { notRestarted } from '@reknit/operations/cluster';
 import { formatTimeLeft } from '@reknit/operations/common';
-import { componentOf, type Progress } from '@reknit/recovery/rollout';
+import type { Progress } from '@reknit/rollout';
 import { causeLines } from './causes.js';
 import { tell } from './events.js';
 import { plannedReleaseLines } from './releases.js';

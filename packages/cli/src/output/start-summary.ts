@@ -1,6 +1,6 @@
 // The outcome of a start: one line for each component, and for a failure its cause and the next command.
 import type { Part } from '@reknit/host/agent';
-import { componentOf, describeRootCause, type RootCause } from '@reknit/recovery';
+import { componentOf, describeRootCause, type RootCause } from '@reknit/model';
 import { pad } from './table.js';
 import type { Paint } from './terminal.js';
 

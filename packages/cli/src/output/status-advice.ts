@@ -3,7 +3,9 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { means, type Said } from '@reknit/base/codes';
+import { standingOf } from '@reknit/health';
 import { type AgentStatus, isStopping } from '@reknit/host/agent';
+import { isClosed, isFailover, isPlannedChange } from '@reknit/model';
 import {
   DATA_DEFAULT,
   type FoundCluster,
@@ -15,7 +17,6 @@ import {
   type MemberView,
 } from '@reknit/operations/cluster';
 import { formatElapsed, plural } from '@reknit/operations/common';
-import { isClosed, isFailover, isPlannedChange, standingOf } from '@reknit/recovery';
 
 export interface Asked {
   readonly cluster: FoundCluster;

@@ -1,8 +1,12 @@
 // Prints `reknit why --verbose`: the whole story in one text, for a colleague or an AI assistant who cannot see the machine.
 // Strangers write into logs, so every line of such text is marked.
+
+import { joinFacts } from '@reknit/diagnosis';
+import type { Why } from '@reknit/engine';
+import { accountOf, sayAbout } from '@reknit/health';
+import type { BaseFact } from '@reknit/model';
+import { type Decision, describeRootCause, type Incident, isFinal, isPlannedChange, namesIn } from '@reknit/model';
 import { dateTime } from '@reknit/operations/common';
-import { type Decision, describeRootCause, type Incident, isFinal, isPlannedChange, namesIn, type Why } from '@reknit/recovery';
-import { accountOf, type BaseFact, joinFacts, sayAbout } from '@reknit/recovery/account';
 import { headlineOf, labelledLines, noticeLines, type Row } from './causes.js';
 import { causeOf } from './incident-summary.js';
 import { renderTable } from './table.js';

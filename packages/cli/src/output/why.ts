@@ -1,15 +1,10 @@
 // Prints the short answer of `reknit why`: the account of each failure, and what is being done. What holds now comes before the past.
+
+import type { Why } from '@reknit/engine';
+import { type Account, accountOf, conditionsNamed, describeState, problemsAmong } from '@reknit/health';
+import type { BaseFact } from '@reknit/model';
+import { type Incident, isAboutCondition, isPlannedChange } from '@reknit/model';
 import { dateTime } from '@reknit/operations/common';
-import {
-  conditionsNamed,
-  describeState,
-  type Incident,
-  isAboutCondition,
-  isPlannedChange,
-  problemsAmong,
-  type Why,
-} from '@reknit/recovery';
-import { type Account, accountOf, type BaseFact } from '@reknit/recovery/account';
 import { accountLines, headlineOf, labelledLines, lossLines, noticeLines, rowsOfAccount } from './causes.js';
 import { causeOf } from './incident-summary.js';
 import type { Paint, Terminal } from './terminal.js';

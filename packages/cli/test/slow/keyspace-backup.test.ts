@@ -12,6 +12,8 @@ import { ON_NODE } from '../../../../tests/support/on-node.js';
 import { capture } from '../../../../tests/support/output.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
+import { verifyKeyspaces } from '../../../host/src/backup/index.js';
+import { directoryStorage, memoryStorage, startEmbeddedMember } from '../../../host/src/embedded/index.js';
 import {
   backupNow,
   backupShardsNow,
@@ -19,10 +21,8 @@ import {
   openStorage,
   readCatalogue,
   runClusterBackup,
-} from '../../../backup/src/index.js';
-import { volatileMemory } from '../../../backup/src/place.js';
-import { verifyKeyspaces } from '../../../host/src/backup/index.js';
-import { directoryStorage, memoryStorage, startEmbeddedMember } from '../../../host/src/embedded/index.js';
+} from '../../../store/backup/src/index.js';
+import { volatileMemory } from '../../../store/backup/src/place.js';
 import { CliError } from '../../src/cli-error.js';
 import { startCluster } from '../../src/embed/start-cluster.js';
 import { runProgram } from '../../src/program.js';

@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FIRST_RELEASED_LEVEL, FLOOR_LEVEL } from '@reknit/base';
 import { createClient } from '@reknit/client';
-import { createExistingEtcdClient } from '@reknit/drivers';
+import { createExistingEtcdClient } from '@reknit/members';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { nextFormats } from '../../../../tests/support/next-formats.js';
 import { capture } from '../../../../tests/support/output.js';

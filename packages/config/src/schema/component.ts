@@ -1,6 +1,6 @@
 // The fields of a component. A new field is an entry here: it then is part of `ProcessComponent`, of the JSON schema and of the
 // field reference. Every kind of component has these fields beside its own.
-import type { Hook, Policy } from '@reknit/recovery';
+import type { Hook, Policy } from '@reknit/model';
 import * as v from 'valibot';
 import { databaseBackup } from './backup.js';
 import { type DeclaredCommand, hook, texts, words } from './commands.js';

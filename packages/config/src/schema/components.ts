@@ -1,6 +1,6 @@
 // `components:`, and the rules that hold between components.
 import { resolve } from 'node:path';
-import type { Policy, ReplicationSettings } from '@reknit/recovery';
+import type { Policy, ReplicationSettings } from '@reknit/model';
 import * as v from 'valibot';
 import { frontNamesOf, frontsOf } from '../fronts.js';
 import { slowDigest } from '../slow-digest.js';

@@ -1,5 +1,5 @@
 // `detect:` and `verify:`. The kind of an entry is given by the field that it has, such as `http` or `log`.
-import { type DetectSpec, type ProbeSpec, parseThreshold, type VerifySpec } from '@reknit/recovery';
+import { type DetectSpec, type ProbeSpec, parseThreshold, type VerifySpec } from '@reknit/diagnosis';
 import * as v from 'valibot';
 import { absolute } from './paths.js';
 import { every, name, PROBES, probeTiming, timeout, tls, url } from './probes.js';

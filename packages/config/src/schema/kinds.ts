@@ -1,5 +1,5 @@
 // Reads a component of any kind. The kind reads its own fields, and gives defaults for the fields that every component has.
-import type { Action } from '@reknit/recovery';
+import type { Action } from '@reknit/model';
 import type { Field } from '../yaml/reader.js';
 import { type ComponentFields, componentFields, DEFAULT_DRIVER } from './component.js';
 import { checkKindFields } from './kind-values.js';

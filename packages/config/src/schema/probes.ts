@@ -1,7 +1,7 @@
 // The probes of `detect:` and `verify:`, and their timing.
 
 import { type Millis, parseLenientDuration } from '@reknit/base';
-import type { ProbeSpec, ProbeTiming } from '@reknit/recovery';
+import type { ProbeSpec, ProbeTiming } from '@reknit/diagnosis';
 import * as v from 'valibot';
 import { texts, words } from './commands.js';
 import { directoryOf, pathOf } from './paths.js';

@@ -1,7 +1,7 @@
 // `recover:` says what may be done about a component: how much (mode), in which order (ladder), how often (budget, cooldown),
 // and after which other components (dependsOn).
 import { parseLenientDuration } from '@reknit/base';
-import { ACTIONS, type Action } from '@reknit/recovery';
+import { ACTIONS, type Action } from '@reknit/model';
 import * as v from 'valibot';
 import { type DeclaredCommand, timedCommand } from './commands.js';
 import { didYouMean, duration, oneOf, text, whole } from './scalars.js';

@@ -1,6 +1,6 @@
 // `replication:`, which only the kinds with a primary and replicas have.
 import type { Millis } from '@reknit/base';
-import type { Peer, ReplicationSettings } from '@reknit/recovery';
+import type { Peer, ReplicationSettings } from '@reknit/model';
 import { variablesIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';
 import { duration, oneOf, port, size, text, whole } from './scalars.js';

@@ -6,7 +6,7 @@
 //
 // A wrong value is reported and then reads as if it were absent, so that all mistakes are found in one pass. Nothing that was
 // read from a file with mistakes may be used.
-import type { Action, ReplicationMode } from '@reknit/recovery';
+import type { Action, ReplicationMode } from '@reknit/model';
 import * as v from 'valibot';
 import type { Field } from '../yaml/reader.js';
 import * as stored from './stored-form.js';

@@ -1,5 +1,5 @@
 // `upstreams:`, the files from which proxies learn where the instances of a component are.
-import type { UpstreamFile } from '@reknit/recovery';
+import type { UpstreamFile } from '@reknit/fleet';
 import * as v from 'valibot';
 import { fillIn, variablesIn } from '../variables.js';
 import type { Field } from '../yaml/reader.js';

@@ -1,7 +1,7 @@
 // A root cause or a notice, with its evidence and the next step.
 
+import { type AccountRow, accountOf, accountRows, type Recorded } from '@reknit/health';
 import type { HealthCondition } from '@reknit/operations/dashboard-api';
-import { type AccountRow, accountOf, accountRows, type Recorded } from '@reknit/recovery/account';
 import type { JSX } from 'preact';
 import { componentLink } from '../route.js';
 import { summaryOf, translated } from '../text/coded.js';

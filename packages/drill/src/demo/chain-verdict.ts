@@ -1,5 +1,5 @@
 // The summary of the demo's second act, and the rule for its verdict.
-import type { Incident, RootCause } from '@reknit/recovery';
+import type { Incident, RootCause } from '@reknit/model';
 import type { ServiceAnswer } from './ask-service.js';
 
 export const FAR_END = 'db-1';

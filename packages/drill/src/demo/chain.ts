@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { assert } from '@reknit/base';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { cannotWrite } from '@reknit/operations/cluster';
 import { freePortBlock } from '../kit/ports.js';
 

@@ -1,5 +1,5 @@
 // The summary of a demo, and the rule for its verdict.
-import type { Incident, Times } from '@reknit/recovery';
+import type { Incident, Times } from '@reknit/model';
 import { describeViolations, type LoadVerdict } from '../load/checked-load.js';
 import type { Killed } from '../load/kill.js';
 

@@ -1,7 +1,8 @@
 import { type Client, createClient, type KeyspaceSummary, type ShardDescription } from '@reknit/client';
+import type { EngineEvent } from '@reknit/engine';
+import { type Incident, isClosed, isFinal } from '@reknit/model';
 import type { ClusterCallbacks, Protocol, SupervisedCluster } from '@reknit/operations/cluster';
 import { OperationError, poll, sleep } from '@reknit/operations/common';
-import { type EngineEvent, type Incident, isClosed, isFinal } from '@reknit/recovery';
 import { CheckedLoad } from '../load/checked-load.js';
 import { IncidentWatch } from '../load/incident-watch.js';
 import { type Killed, leaderName, processOf } from '../load/kill.js';

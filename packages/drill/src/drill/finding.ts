@@ -1,6 +1,6 @@
 // Compares the engine's records of one round with the fault that was injected. It is pure, so that tests can show that a wrong
 // diagnosis, a lost write or an action on a healthy node fails a round.
-import type { Action, Incident, Times } from '@reknit/recovery';
+import type { Action, Incident, Times } from '@reknit/model';
 import { type Diagnosed, judgeHandling } from '@reknit/simulator';
 import { describeViolations, type LoadVerdict } from '../load/checked-load.js';
 import type { DrillFault } from './faults/drill-fault.js';

@@ -1,6 +1,7 @@
 // Tracks the agent's incidents through its events, and waits for their outcome.
 
-import { type EngineEvent, type Incident, isClosed, sameProcess } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import { type Incident, isClosed, sameProcess } from '@reknit/model';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { clock } from '../platform.js';
 

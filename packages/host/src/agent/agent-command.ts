@@ -1,7 +1,7 @@
 // The process of `reknit agent --config FILE`.
 import { fstatSync, readFileSync, writeSync } from 'node:fs';
 import { attempt, messageOf, printable, printableJson } from '@reknit/base';
-import type { Problem } from '@reknit/recovery';
+import type { Problem } from '@reknit/health';
 import type { Logger } from '@reknit/runtime';
 import { createNodeRuntime, nodePath, supervisionObstacle } from '@reknit/runtime/node';
 import { takeSystemd } from '../systemd.js';

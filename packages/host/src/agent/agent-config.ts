@@ -6,8 +6,10 @@
 import { messageOf } from '@reknit/base';
 import { isLoopback, isWildcard } from '@reknit/config';
 import { SECTIONS, stored } from '@reknit/config/stored';
-import { type ExistingEtcd, KINDS, type NodeSpec, type ProcessComponent } from '@reknit/drivers';
-import { type FleetRecord, withRollbackCode } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { ExistingEtcd, NodeSpec } from '@reknit/members';
+import { KINDS } from '@reknit/programs';
+import { type FleetRecord, withRollbackCode } from '@reknit/rollout';
 import * as v from 'valibot';
 import { AgentError } from './agent-error.js';
 import type { Declaration, Rollout } from './desired/rollout.js';

@@ -4,8 +4,9 @@
 import { deferred } from '@reknit/base';
 import { codeAndValues, means, say } from '@reknit/base/codes';
 import type { PageSpec } from '@reknit/config';
-import type { ExistingEtcd } from '@reknit/drivers';
-import type { EngineEvent, MemberAnswers } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import type { MemberAnswers } from '@reknit/health';
+import type { ExistingEtcd } from '@reknit/members';
 import { AgentError } from './agent-error.js';
 import type { Caller } from './commands/entry.js';
 import { type CommandTarget, openSession } from './commands/session.js';

@@ -3,17 +3,15 @@
 
 import { join } from 'node:path';
 import { messageOf } from '@reknit/base';
-import {
-  combineDrivers,
-  createNodeDriver,
-  createProcessPlatform,
-  OwnedDriver,
-  ownerMark,
-  type ProcessComponent,
-} from '@reknit/drivers';
-import { LOAN_FILE } from '@reknit/drivers/containers';
-import { Detectors, type Driver, type Engine, type FencingWatchdog } from '@reknit/recovery';
-import type { Inquiries } from '@reknit/recovery/causes';
+import { Detectors } from '@reknit/diagnosis';
+import type { Inquiries } from '@reknit/diagnosis/causes';
+import type { Engine } from '@reknit/engine';
+import { combineDrivers, type ProcessComponent } from '@reknit/kinds';
+import { createNodeDriver } from '@reknit/members';
+import type { Driver, FencingWatchdog } from '@reknit/model';
+import { createProcessPlatform, ownerMark } from '@reknit/programs';
+import { LOAN_FILE } from '@reknit/programs/containers';
+import { OwnedDriver } from '@reknit/services';
 import { lastResortOf } from '@reknit/store';
 import type { AgentConfig } from './agent-config.js';
 import { AgentError } from './agent-error.js';

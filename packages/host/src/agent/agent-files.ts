@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { attempt, messageOf, readJson } from '@reknit/base';
-import type { KillSwitchReader } from '@reknit/recovery';
+import type { KillSwitchReader } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
 import * as v from 'valibot';
 import { SECRET_BYTES_MIN } from '../secret-file.js';

@@ -1,5 +1,5 @@
 // TLS for an agent whose configuration has `tls`: its gossip, and its look at the members of other agents.
-import type { ClusterTls, TlsFiles } from '@reknit/drivers';
+import type { ClusterTls, TlsFiles } from '@reknit/members';
 import type { Logger, Network } from '@reknit/runtime';
 import { createNodeNetwork, createTls, type Tls, TlsError } from '@reknit/runtime/node';
 import type { AgentConfig } from './agent-config.js';

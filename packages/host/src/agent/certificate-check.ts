@@ -4,7 +4,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { type CertificateSet, certificationPath, type Millis } from '@reknit/base';
 import type { CertificateFiles } from '@reknit/config';
-import type { OngoingProblem } from '@reknit/recovery';
+import type { OngoingProblem } from '@reknit/engine';
 import { versionOfFiles } from '@reknit/runtime/node';
 import { DAY } from '../tls/issue.js';
 import { type FilesVerdict, judgeCertificateFiles, pathsOf, renewCommand, showCommand } from '../tls/judge-files.js';

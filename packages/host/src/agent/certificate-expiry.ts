@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { attempt, type Millis } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
-import type { Notice } from '@reknit/recovery';
+import type { Notice } from '@reknit/health';
 import type { Clock, Timer } from '@reknit/runtime';
 import { TlsError, writeOwnFile } from '@reknit/runtime/node';
 import { type CertificateSummary, describeCertificates } from '../tls/certificate-files.js';

@@ -9,7 +9,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { attempt, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
-import type { EngineEvent } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
 
 /** The version of the commands, which an agent names before the first one. Agents up to 0.7.0 name none. */
 export const PROTOCOL = 1;

@@ -2,15 +2,12 @@
 // exits, by a signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
 
 import { say } from '@reknit/base/codes';
-import {
-  createEtcdStoreClient,
-  createExistingEtcdClient,
-  createShardedStore,
-  type ExistingEtcd,
-  subjectsOf,
-} from '@reknit/drivers';
-import { createAgentCore, type DeclarationReport, ENGINE_DEFAULTS, type Engine, Journal, NO_STORE } from '@reknit/recovery';
-import { componentsInEffect } from '@reknit/recovery/rollout';
+import { subjectsOf } from '@reknit/config';
+import { createAgentCore, ENGINE_DEFAULTS, type Engine } from '@reknit/engine';
+import type { DeclarationReport } from '@reknit/health';
+import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/members';
+import { Journal, NO_STORE } from '@reknit/model';
+import { componentsInEffect } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
 import { AgentError } from './agent-error.js';

@@ -2,7 +2,8 @@
 // is removed. It runs in the agent, because a second Node.js process would take half as much memory again.
 import { isDeepStrictEqual } from 'node:util';
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
-import { discover, type FoundService, type Owners, type ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
+import { discover, type FoundService, type Owners } from '@reknit/owners';
 import type { Runtime, Timer } from '@reknit/runtime';
 import type { AgentConfig } from './agent-config.js';
 import type { ServiceSources } from './platform.js';

@@ -1,5 +1,5 @@
 // Passes events to their subscribers, and keeps the latest ones for subscribers that come a little late.
-import type { EngineEvent } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
 
 /** A whole recovery is about twenty events, so this holds several that happen at once during start-up. */
 const KEPT_MAX = 256;

@@ -7,9 +7,9 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
-import { ownerTag } from '@reknit/drivers';
-import type { FencedContainer } from '@reknit/drivers/containers';
-import type { FencingWatchdog } from '@reknit/recovery';
+import type { FencingWatchdog } from '@reknit/model';
+import { ownerTag } from '@reknit/programs';
+import type { FencedContainer } from '@reknit/programs/containers';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { sinceBootMs } from './boot-clock.js';
 import { FENCING_SCRIPT, RUN_SCRIPT, SCRIPT_VARIABLE } from './fencing-script.js';

@@ -1,6 +1,8 @@
 // Gives the engine's model of health what only the agent's process knows: the other hosts, the backup and the certificates.
 import type { Millis } from '@reknit/base';
-import type { BackupEvidence, CertificateEvidence, ExternalStore, FleetLink, HealthOptions } from '@reknit/recovery';
+import type { ExternalStore, HealthOptions } from '@reknit/engine';
+import type { FleetLink } from '@reknit/fleet';
+import type { BackupEvidence, CertificateEvidence } from '@reknit/health';
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from './agent-config.js';
 import type { BackupReport } from './backup/duty.js';

@@ -17,7 +17,7 @@ export {
   type Rollout,
   type RunAim,
   type Step,
-} from '@reknit/recovery/rollout';
+} from '@reknit/rollout';
 export { lastResortOf } from '@reknit/store';
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { judgeCertificateFiles } from '../tls/judge-files.js';

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
-import { type Inherit, inheritingFrom, programDigestOf } from '@reknit/drivers';
+import { type Inherit, inheritingFrom, programDigestOf } from '@reknit/launch';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import type { AgentConfig } from './agent-config.js';

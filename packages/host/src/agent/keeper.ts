@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, backOffMs, type Millis, messageOf, nextBackOffMs, readJson } from '@reknit/base';
-import type { Problem } from '@reknit/recovery';
+import type { Problem } from '@reknit/health';
 import type { Processes, Runtime, Timer } from '@reknit/runtime';
 import { agentDirectory } from './agent-files.js';
 import { PROCESS_IDENTITY } from './process-identity.js';

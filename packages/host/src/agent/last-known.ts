@@ -1,5 +1,5 @@
 // Reads the journal of a directory's last agent, so that incidents and reasons can be shown while no agent runs.
-import { type Decision, decisionOnWallClock, type Incident, Journal, onWallClock } from '@reknit/recovery';
+import { type Decision, decisionOnWallClock, type Incident, Journal, onWallClock } from '@reknit/model';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { journalDirectory } from './agent-files.js';

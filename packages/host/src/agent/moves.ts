@@ -1,8 +1,8 @@
 // Gives the engine's planned moves what only the agent knows: the declaration's `rollout:`, and the addresses of the hosts.
-import { isLoopback } from '@reknit/config';
-import { type ProcessDriver, subjectsOf } from '@reknit/drivers';
-import type { MoveOptions } from '@reknit/recovery';
-import { isChanging, pauseOf } from '@reknit/recovery/rollout';
+import { isLoopback, subjectsOf } from '@reknit/config';
+import type { MoveOptions } from '@reknit/fleet';
+import type { ProcessDriver } from '@reknit/programs';
+import { isChanging, pauseOf } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import type { Specification } from './desired/specification.js';
 

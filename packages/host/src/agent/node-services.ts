@@ -2,7 +2,7 @@
 // and the search for new units and containers.
 import { join } from 'node:path';
 import { isLoopback, isWildcard } from '@reknit/config';
-import { createNodePlatform, provingPlatform } from '@reknit/drivers';
+import { createNodePlatform, provingPlatform } from '@reknit/members';
 import type { Runtime } from '@reknit/runtime';
 import type { AgentConfig } from './agent-config.js';
 import { agentDirectory, readAgentFile } from './agent-files.js';

@@ -2,7 +2,7 @@
 // sender may reach the program first, and the thread that takes the signal may be preempted. The engine would record a crash and start
 // the program again, so it is told of such an exit a moment later.
 import type { Millis } from '@reknit/base';
-import type { Driver, ProcessEnd } from '@reknit/recovery';
+import type { Driver, ProcessEnd } from '@reknit/model';
 import type { Clock } from '@reknit/runtime';
 
 /** This is many time slices of a busy machine, and less than the silence after which a process is suspected. */

@@ -1,6 +1,7 @@
 // The logs of the agent and of the store's nodes have the same limits as that of a component without a `log:` setting.
-import { LOG_DEFAULTS, LogRotator } from '@reknit/drivers';
-import type { Engine } from '@reknit/recovery';
+import { LOG_DEFAULTS } from '@reknit/config';
+import type { Engine } from '@reknit/engine';
+import { LogRotator } from '@reknit/programs';
 import type { Runtime } from '@reknit/runtime';
 import type { AgentConfig } from './agent-config.js';
 import { agentLogPath } from './agent-files.js';

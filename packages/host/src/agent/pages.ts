@@ -11,7 +11,8 @@ import {
   type PageSpec,
   type WebhookSpec,
 } from '@reknit/config';
-import type { HumanPage, PageChannel } from '@reknit/recovery';
+import type { PageChannel } from '@reknit/health';
+import type { HumanPage } from '@reknit/model';
 import { sendEmail } from './channels/email.js';
 import { DEFAULT_FORMAT, FORMATS } from './channels/formats/catalogue.js';
 import type { PageFormat } from './channels/formats/format.js';

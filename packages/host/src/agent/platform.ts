@@ -2,8 +2,15 @@
 // and the truth checker in virtual time.
 import type { ClusterSecret } from '@reknit/base';
 import type { ChannelSpec } from '@reknit/config';
-import type { Inherit, NodePlatform, Owners, ProcessDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/drivers';
-import type { Driver, Engine, FencingWatchdog, Instruments, KillSwitchReader, PageChannel, StoreClient } from '@reknit/recovery';
+import type { Instruments } from '@reknit/diagnosis';
+import type { Engine } from '@reknit/engine';
+import type { PageChannel } from '@reknit/health';
+import type { Inherit } from '@reknit/launch';
+import type { NodePlatform } from '@reknit/members';
+import type { Driver, FencingWatchdog, StoreClient } from '@reknit/model';
+import type { Owners } from '@reknit/owners';
+import type { ProcessDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/programs';
+import type { KillSwitchReader } from '@reknit/repair';
 import type { Runtime } from '@reknit/runtime';
 import type { AgentTls } from './agent-tls.js';
 import type { BackupReport } from './backup/duty.js';

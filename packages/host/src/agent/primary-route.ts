@@ -2,9 +2,11 @@
 // `GET /replica/NAME` answers 200 while one is a replica that can serve reads, and with `?lag=SIZE` only within that lag.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { backOffMs, type Millis } from '@reknit/base';
-import { parseBytes } from '@reknit/config';
-import { type PrimaryAddress, type ProcessComponent, ROUTE_WAIT_MS, subjectsOf, waitValueOf } from '@reknit/drivers';
-import type { Notice, ReadableReplica } from '@reknit/recovery';
+import { parseBytes, subjectsOf } from '@reknit/config';
+import type { ReadableReplica } from '@reknit/engine';
+import type { Notice } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import { type PrimaryAddress, ROUTE_WAIT_MS, waitValueOf } from '@reknit/proxy';
 import type { Clock, Timer } from '@reknit/runtime';
 
 export interface Primaries {

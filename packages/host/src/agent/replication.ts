@@ -2,8 +2,10 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, messageOf, readJson } from '@reknit/base';
-import { ownerMark, type ProcessDriver } from '@reknit/drivers';
-import type { FencingWatchdog, ReplicationOptions, RoleMemory } from '@reknit/recovery';
+import type { ReplicationOptions } from '@reknit/engine';
+import type { RoleMemory } from '@reknit/failover';
+import type { FencingWatchdog } from '@reknit/model';
+import { ownerMark, type ProcessDriver } from '@reknit/programs';
 import * as v from 'valibot';
 import { BACKUP_MEMORY, VOLUME, WATERMARK } from '../generated/reports.js';
 import type { AgentPlatform, DatabaseDrivers } from './platform.js';

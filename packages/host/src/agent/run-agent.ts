@@ -1,8 +1,10 @@
 // Runs the agent on a real machine: takes the lock of its directory, and gives `createAgent` the platform of Node.js.
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { createInstruments, createNodePlatform, provingPlatform, ReplicationDrivers } from '@reknit/drivers';
-import type { Problem, StoreClient } from '@reknit/recovery';
+import type { Problem } from '@reknit/health';
+import { createNodePlatform, provingPlatform } from '@reknit/members';
+import type { StoreClient } from '@reknit/model';
+import { createInstruments, ReplicationDrivers } from '@reknit/programs';
 import type { Runtime } from '@reknit/runtime';
 import { findOwnershipProblem } from '../own-directory.js';
 import { exposedSecretWarning, followSecretFile } from '../secret-file.js';

@@ -1,5 +1,7 @@
 // Stops everything on this host. What the other hosts can take is handed over first.
-import type { Engine, MoveStep, StopOutcome } from '@reknit/recovery';
+import type { Engine } from '@reknit/engine';
+import type { MoveStep } from '@reknit/fleet';
+import type { StopOutcome } from '@reknit/model';
 import type { StopRequest } from './stop-mark.js';
 
 interface HostStop {

@@ -1,7 +1,9 @@
 // Gives the engine what it needs to keep the upstream files of this host.
 import { join } from 'node:path';
-import { createUpstreamsDriver, listsOf, type ProcessComponent } from '@reknit/drivers';
-import type { UpstreamsOptions } from '@reknit/recovery';
+import type { UpstreamsOptions } from '@reknit/fleet';
+import type { ProcessComponent } from '@reknit/kinds';
+import { createUpstreamsDriver } from '@reknit/programs';
+import { listsOf } from '@reknit/proxy';
 import * as v from 'valibot';
 import { UPSTREAMS_MEMORY } from '../generated/reports.js';
 import type { AgentConfig } from './agent-config.js';

@@ -1,8 +1,8 @@
 // Generated from the types of the reports by scripts/report-schemas.mjs. Change the type, and run  npm run docs
-import type { HostReport } from '@reknit/recovery';
-import type { MemberEvidence } from '@reknit/recovery';
-import type { UpstreamsMemory } from '@reknit/recovery';
-import type { Testimony } from '@reknit/recovery/causes';
+import type { HostReport } from '@reknit/health';
+import type { MemberEvidence } from '@reknit/health';
+import type { UpstreamsMemory } from '@reknit/fleet';
+import type { Testimony } from '@reknit/diagnosis/causes';
 import * as v from 'valibot';
 import { CODED } from '../agent/commands/fields.js';
 import { list, schemaOf, text, time } from '../agent/gossip/checks.js';

@@ -2,7 +2,7 @@
 // record from an earlier run is recognised by its boot id.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ExitMark } from '@reknit/recovery';
+import type { ExitMark } from '@reknit/model';
 import { writeOwnFile } from '@reknit/runtime/node';
 
 /** `at` is wall-clock time in milliseconds. */

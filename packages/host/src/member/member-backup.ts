@@ -1,9 +1,9 @@
 // The continuous backup of members that have no agent. They share the agents' duty: the one that holds its lease runs the processes
 // that store and verify. There are no incidents here, so a lasting problem is a warning and a metric.
 import { currentSecret, type Millis, messageOf, toHex } from '@reknit/base';
-import { createEtcdStoreClient } from '@reknit/drivers';
 import type { BoundGrpcServer } from '@reknit/grpc/node';
-import { BACKUP_KEY } from '@reknit/recovery';
+import { createEtcdStoreClient } from '@reknit/members';
+import { BACKUP_KEY } from '@reknit/model';
 import type { StoreMember } from '@reknit/store';
 import type { Registry } from 'prom-client';
 import { BackupDuty, type BackupReport } from '../agent/backup/duty.js';

@@ -2,8 +2,8 @@
 
 import { BACKUP_DEFAULTS, type BackupSettings } from '@reknit/config';
 import { describe, expect, it } from 'vitest';
-import { agentStore } from '../../../recovery/test/support/agent-store.js';
-import { type Agent, World } from '../../../recovery/test/support/world.js';
+import { agentStore } from '../../../recovery/engine/test/support/agent-store.js';
+import { type Agent, World } from '../../../recovery/engine/test/support/world.js';
 import { BackupDuty } from '../../src/agent/backup/duty.js';
 import type { Failure, Message, Task } from '../../src/agent/backup/messages.js';
 import type { WorkerEvents } from '../../src/agent/backup/term.js';

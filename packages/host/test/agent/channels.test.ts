@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setImmediate as settle } from 'node:timers/promises';
-import { RefusalError } from '@reknit/recovery';
+import { RefusalError } from '@reknit/health';
 import type { Runtime } from '@reknit/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePortBlock } from '../../../../tests/support/ports.js';

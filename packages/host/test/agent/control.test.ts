@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8Encode } from '@reknit/base';
-import type { EngineEvent } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';

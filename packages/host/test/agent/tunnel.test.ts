@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { WIRES } from '@reknit/drivers/peers';
+import { WIRES } from '@reknit/databases/peers';
 import { expect, test } from 'vitest';
 import { type TestCertificate, testAuthority } from '../../../../tests/support/certificates.js';
 import { listenOnLoopback } from '../../../../tests/support/listen.js';

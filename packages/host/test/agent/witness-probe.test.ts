@@ -1,5 +1,5 @@
 import { createServer } from 'node:http';
-import { createNodePlatform } from '@reknit/drivers';
+import { createNodePlatform } from '@reknit/members';
 import { expect, test } from 'vitest';
 import { listenOnLoopback } from '../../../../tests/support/listen.js';
 import { createWitnessProbe } from '../../src/agent/gossip/witness-probe.js';

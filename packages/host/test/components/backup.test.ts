@@ -1,4 +1,4 @@
-import { difference } from '@reknit/recovery/rollout';
+import { difference } from '@reknit/rollout';
 import { describe, expect, it } from 'vitest';
 import { parseAgentConfig } from '../../src/agent/agent-config.js';
 import { COMPONENT_RULES } from '../../src/agent/desired/rollout.js';

@@ -1,5 +1,5 @@
 // The commands that an operator runs beside a database.
-import { launchBeside } from '@reknit/drivers';
+import { launchBeside } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { expect, test } from 'vitest';
 import { parseReknitFile } from '../../src/components.js';

@@ -1,5 +1,5 @@
-import { frontComponentsOf } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
+import { frontComponentsOf } from '@reknit/proxy';
 import { expect, test } from 'vitest';
 
 const read = (fields: string, others = '') => parseReknitFile(`components:\n  web: { ${fields} }\n  ${others}`, '/srv');

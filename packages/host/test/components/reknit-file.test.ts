@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in the file
 // reknit.yaml as people write it: what is right is understood, and what is wrong is told all at once, each with its place.
-import { instantiate } from '@reknit/drivers';
+import { instantiate } from '@reknit/launch';
 import { describe, expect, it } from 'vitest';
 import { parseReknitFile, type ReknitFile } from '../../src/components.js';
 

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in the file
 // The schema of reknit.yaml that editors use, held to the parser: what one takes the other takes, as far as a schema can tell.
 import { readFileSync } from 'node:fs';
-import { KINDS } from '@reknit/drivers';
+import { KINDS } from '@reknit/programs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';

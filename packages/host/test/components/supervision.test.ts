@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in the file
 // Hooks, reload, user, env files, limits, restart and the digest, as reknit.yaml declares them.
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { describe, expect, it } from 'vitest';
 import { parseDeclaration } from '../../src/agent/agent-config.js';
 import { parseReknitFile } from '../../src/components.js';

@@ -1,6 +1,6 @@
 import type { GrpcServer } from '@reknit/grpc';
 import { expect, test } from 'vitest';
-import { ShardedCluster } from '../../../store/test/shards/sharded-cluster.js';
+import { ShardedCluster } from '../../../store/store/test/shards/sharded-cluster.js';
 import { stopMember } from '../../src/member/shutdown.js';
 
 const SERVER: Pick<GrpcServer, 'close'> = { close: () => Promise.resolve() };

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { deferred } from '@reknit/base';
-import { createNodePlatform, type NodePlatform, provingPlatform } from '@reknit/drivers';
+import { createNodePlatform, type NodePlatform, provingPlatform } from '@reknit/members';
 import { expect, test } from 'vitest';
 import { freePortBlock } from '../../../../tests/support/ports.js';
 import { memoryStorage, startEmbeddedMember } from '../../src/embedded/index.js';

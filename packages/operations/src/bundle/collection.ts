@@ -3,7 +3,8 @@
 
 import { closeSync, fstatSync, readSync } from 'node:fs';
 import type { Redactor } from '@reknit/base';
-import { guardedFs, UnsafePath } from '@reknit/drivers';
+import { UnsafePath } from '@reknit/linux';
+import { guardedFs } from '@reknit/linux/guarded-fs';
 import { writtenSize } from '../common/files.js';
 import { reasonOf, systemReason } from '../common/operation-error.js';
 

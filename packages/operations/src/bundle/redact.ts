@@ -2,7 +2,9 @@
 // headers and queries count as secret. The names of variables are kept.
 import { createHash } from 'node:crypto';
 import { LEFT_OUT } from '@reknit/base';
-import { envFileEntries, fillIn, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { fillIn, subjectsOf } from '@reknit/config';
+import type { ProcessComponent } from '@reknit/kinds';
+import { envFileEntries } from '@reknit/launch';
 
 /** Returns the encodings in which a key's bytes may appear. */
 export function spellingsOf(secret: Uint8Array): readonly string[] {

@@ -1,7 +1,6 @@
 // Collects the secrets in a deployment's own files, which neither a bundle nor the dashboard may show.
 import { readFileSync } from 'node:fs';
 import { isPathOrAddress, type KnownSecret, namesSecret, secretsInCommand } from '@reknit/base';
-import { keptSecretsIn, ownedSecretsOf, type ProcessComponent, readPassword } from '@reknit/drivers';
 import {
   agentConfigPath,
   type BackupSettings,
@@ -11,6 +10,10 @@ import {
   readAgentFile,
   readHistory,
 } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { readPassword } from '@reknit/members';
+import { keptSecretsIn } from '@reknit/programs';
+import { ownedSecretsOf } from '@reknit/services';
 import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent/agent-config.js';
 import { readLayout, secretPath } from '../cluster/deployment/layout.js';
 import { orElse } from '../common/files.js';

@@ -1,7 +1,7 @@
 // How an operation reaches the clock, the agent and the members. That is through Node.js, unless the caller names another platform, as
 // the truth checker does to run the operations in virtual time. Files are always real.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { NodePlatform } from '@reknit/drivers';
+import type { NodePlatform } from '@reknit/members';
 import type { Runtime } from '@reknit/runtime';
 import { createNodeClock, createNodeRandom } from '@reknit/runtime/node';
 

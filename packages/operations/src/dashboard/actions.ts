@@ -1,7 +1,8 @@
 // The actions of the page. Each calls the operation that its command calls, and puts the progress and the outcome into words.
 
+import type { EngineEvent } from '@reknit/engine';
 import { currentStep, type DashboardSources, isUnderWay, type Operation, type Progress, type Rollout } from '@reknit/host/agent';
-import type { EngineEvent, Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { sleep } from '@reknit/runtime';
 import * as v from 'valibot';
 import { askAgent, type ChangedRestraints, changeRestraints } from '../cluster/agent/agent-request.js';

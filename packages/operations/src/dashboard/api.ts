@@ -6,18 +6,12 @@
 // browsers send those to every port of a host. The server has files at `/` and below it, so the page's own routes are fragments.
 
 import type { Coded } from '@reknit/base/codes';
+import type { EngineEvent } from '@reknit/engine';
+import type { Activity, Health, HealthCondition, SubjectStatus } from '@reknit/health';
 import type { Operation, Revision } from '@reknit/host/agent';
-import type {
-  Activity,
-  DeployedRelease,
-  EngineEvent,
-  Health,
-  HealthCondition,
-  Incident,
-  Pause,
-  SubjectStatus,
-} from '@reknit/recovery';
-import type { Change, Progress, Rollout } from '@reknit/recovery/rollout';
+import type { DeployedRelease, Incident } from '@reknit/model';
+import type { Pause } from '@reknit/repair';
+import type { Change, Progress, Rollout } from '@reknit/rollout';
 import type { Action } from './actions.js';
 import type { Refusal, RefusalCode } from './refusal.js';
 

@@ -1,7 +1,7 @@
 // Gets the page its log lines from every host that has the subject. Each host redacts its own, because only it knows its secrets.
 import { randomUUID } from 'node:crypto';
 import type { DashboardSources, LogQuery, ReadLogs } from '@reknit/host/agent';
-import { FRESH_MS, type Incident } from '@reknit/recovery';
+import { FRESH_MS, type Incident } from '@reknit/model';
 import { unlessSilent } from '../cluster/agent/agent-launcher.js';
 import { hostsIn, routeOf } from '../cluster/fleet/fleet-commands.js';
 import { orElse } from '../common/files.js';

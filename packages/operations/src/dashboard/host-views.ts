@@ -1,6 +1,7 @@
 // Lists each member and instance under the host that has it. It appears twice only if two processes of it serve.
 import { codeAndValues } from '@reknit/base/codes';
-import { type HostEvidence, isReporting, isServing, type SubjectReport, type SubjectStatus } from '@reknit/recovery';
+import { isServing } from '@reknit/fleet';
+import { type HostEvidence, isReporting, type SubjectReport, type SubjectStatus } from '@reknit/health';
 import type { HostView } from './api.js';
 
 /** The time that is left of one pause differs by less within a report. */

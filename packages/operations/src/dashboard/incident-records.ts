@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { decodeIncident, further, INCIDENT_PREFIX, type Incident, isFinal } from '@reknit/recovery';
+import { decodeIncident, further, INCIDENT_PREFIX, type Incident, isFinal } from '@reknit/model';
 import { sharedFor } from './caching.js';
 
 /** Each page is decoded in a few milliseconds, so a repair never waits for long. */

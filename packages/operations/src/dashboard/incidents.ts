@@ -1,9 +1,9 @@
 // Joins the store's incidents with this agent's journal, which is ahead of the store and needs no quorum.
 
 import { codeAndValues } from '@reknit/base/codes';
-import { connectToEtcd } from '@reknit/drivers';
 import type { DashboardSources } from '@reknit/host/agent';
-import { further, type Incident, isFinal, isPlannedChange, nextCommand, verdictOf } from '@reknit/recovery';
+import { connectToEtcd } from '@reknit/members';
+import { further, type Incident, isFinal, isPlannedChange, nextCommand, verdictOf } from '@reknit/model';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { connectTo } from '../cluster/store/connections.js';
 import { existingEtcdOf } from '../cluster/store/existing-etcd.js';

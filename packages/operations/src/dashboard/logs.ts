@@ -1,9 +1,9 @@
 // Reads this host's logs for the page. Every read has a budget, because it runs in the agent, and a program can log without limit.
 import { stripVTControlCharacters } from 'node:util';
 import { LEFT_OUT } from '@reknit/base';
-import { timeOfLine } from '@reknit/drivers';
+import { timeOfLine } from '@reknit/examine';
 import type { LogQuery } from '@reknit/host/agent';
-import { type Incident, isFailover, isFinal } from '@reknit/recovery';
+import { type Incident, isFailover, isFinal } from '@reknit/model';
 import { orElse } from '../common/files.js';
 import { LogFile, type RawLine } from '../logs/log-file.js';
 import { type LogSource, logSources } from '../logs/read-logs.js';

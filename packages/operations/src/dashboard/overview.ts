@@ -1,6 +1,5 @@
 // The state of the fleet, from the same conditions as `reknit status`. It needs no quorum.
 import { codeAndValues, say, textOf, type Wording } from '@reknit/base/codes';
-import type { DashboardSources } from '@reknit/host/agent';
 import {
   deriveConditions,
   describeState,
@@ -9,7 +8,8 @@ import {
   healthOf,
   problemsAmong,
   warningsAmong,
-} from '@reknit/recovery';
+} from '@reknit/health';
+import type { DashboardSources } from '@reknit/host/agent';
 import type { IncidentRow, Overview, Streams } from './api.js';
 import { sharedFor } from './caching.js';
 import type { EventStream } from './event-stream.js';

@@ -1,9 +1,10 @@
 // What each route and stream of api.ts does. The server has checked the origin and the token before.
 
 import { hostname } from 'node:os';
+import { withCodedFindings } from '@reknit/diagnosis';
 import { connectInProcess, type DashboardServer, type DashboardSources, type Grant, type Operation } from '@reknit/host/agent';
 import type { Command } from '@reknit/host/commands';
-import { nextCommand, withCodedFindings } from '@reknit/recovery';
+import { nextCommand } from '@reknit/model';
 import * as v from 'valibot';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { attachAgent } from '../cluster/agent/agent-launcher.js';

@@ -2,8 +2,9 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseFile, valuesOf, withFields, withTransplant } from '@reknit/config/read';
-import { instantiate, type ProcessComponent } from '@reknit/drivers';
 import { REKNIT_SCHEMA, type ReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { componentsOn, hostIn } from '../cluster/fleet/fleet-host.js';
 import { describeProblems } from '../cluster/start/settings.js';

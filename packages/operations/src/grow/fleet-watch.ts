@@ -1,9 +1,12 @@
 // What the growing machine sees of its fleet, through its own agent.
-import type { ProcessComponent } from '@reknit/drivers';
+
+import type { SubjectStatus } from '@reknit/health';
 import { isUnderWay } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
-import { componentOf, type SubjectStatus, VERIFICATION_DEFAULTS } from '@reknit/recovery';
-import { Steadiness } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import { componentOf } from '@reknit/model';
+import { VERIFICATION_DEFAULTS } from '@reknit/repair';
+import { Steadiness } from '@reknit/rollout';
 import { agentAt } from '../cluster/agent/site.js';
 import { componentsIn, hostsFor } from '../cluster/deploy/changed-hosts.js';
 import { deploymentIn } from '../cluster/deployment/deployment.js';

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { parseJson, shellWord } from '@reknit/base';
 import { valuesOf, withSectionsOf } from '@reknit/config/read';
+import type { HealthCondition } from '@reknit/health';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
-import type { HealthCondition } from '@reknit/recovery';
 import { type GrowthRecord, isLedByMachine, type Stage, whyUnfinished } from '../cluster/deployment/growth-record.js';
 import { requireHost } from '../cluster/fleet/fleet-commands.js';
 import { describeProblems } from '../cluster/start/settings.js';

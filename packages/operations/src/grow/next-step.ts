@@ -6,7 +6,7 @@
 //
 // The takeover gives the components to the machine's own agent alone. That agent thus knows all that the fleet runs, and can stop it
 // whichever hosts are lost.
-import type { Unsteady } from '@reknit/recovery/rollout';
+import type { Unsteady } from '@reknit/rollout';
 import type { GrowthRecord } from '../cluster/deployment/growth-record.js';
 
 export interface FleetView {

@@ -2,9 +2,10 @@
 // Its commands run as the user who has started it.
 import { posix } from 'node:path';
 import { parseJson, shellWord } from '@reknit/base';
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import { decodeYaml } from '@reknit/host/components';
-import type { KeptFiles } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { KeptFiles } from '@reknit/model';
 import { grownMarkIn, type Launch } from '../cluster/deployment/growth-record.js';
 import { OF_THE_AGENT } from '../cluster/orders/exec.js';
 import { invalidError } from '../common/operation-error.js';

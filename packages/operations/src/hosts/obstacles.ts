@@ -1,7 +1,9 @@
 // Says what each step of a change of hosts still waits for. Each function returns undefined once there is fresh evidence of the outcome.
-import type { ProcessComponent } from '@reknit/drivers';
+
+import { isReporting } from '@reknit/health';
 import type { RosterHost } from '@reknit/host/agent';
-import { isReporting, lacksMajority } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
+import { lacksMajority } from '@reknit/model';
 import { plural } from '../common/format.js';
 import { memberOn, primaryOf, reportOf, rolesOf, type Survey } from './survey.js';
 

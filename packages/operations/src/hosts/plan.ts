@@ -3,18 +3,12 @@
 // The new host joins beside the old one, which leaves only then. A living host waits until its data are copied. A dead one has nothing
 // to give, so its member goes first, and the copies are awaited last.
 
-import type { ProcessComponent } from '@reknit/drivers';
+import { hasKeptCopy } from '@reknit/engine';
+import { lostByChange, type RoleReport, refusalOfLoss } from '@reknit/failover';
+import { type Outage, outagesAfterStop } from '@reknit/health';
 import type { RosterHost } from '@reknit/host/agent';
-import {
-  hasKeptCopy,
-  lacksMajority,
-  lostByChange,
-  type Outage,
-  outagesAfterStop,
-  type RoleReport,
-  refusalOfLoss,
-  sayKeptFiles,
-} from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
+import { lacksMajority, sayKeptFiles } from '@reknit/model';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
 import { plural } from '../common/format.js';

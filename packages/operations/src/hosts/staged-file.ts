@@ -2,9 +2,10 @@
 import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { isFront, type ProcessComponent } from '@reknit/drivers';
 import type { Change, Roster } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
+import { isFront } from '@reknit/proxy';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import { withRecordedNames } from '../cluster/databases/instance-names.js';
 import { applyReadFile, type ChangeOptions, type ChangeResult } from '../cluster/deploy/apply.js';

@@ -1,8 +1,10 @@
 // Asks the agent and the members what a change of hosts depends on, and answers questions about that.
 import type { ConfiguredMember } from '@reknit/client';
-import { readShardLayout } from '@reknit/drivers';
+import type { RoleReport } from '@reknit/failover';
+import { type HostEvidence, type HostReport, isReporting } from '@reknit/health';
 import { addressIn, type Roster, type RosterHost } from '@reknit/host/agent';
-import { type HostEvidence, type HostReport, isReporting, type PlacedShard, type RoleReport, shardsIn } from '@reknit/recovery';
+import { readShardLayout } from '@reknit/members';
+import { type PlacedShard, shardsIn } from '@reknit/model';
 import { askAgent } from '../cluster/agent/agent-request.js';
 import { clusterIn } from '../cluster/deployment/find-cluster.js';
 import { connectTo } from '../cluster/store/connections.js';

@@ -2,8 +2,10 @@
 // this process, and touches neither its disk nor a command line.
 import { posix } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { instantiate, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
 import { componentsOn, hostIn } from '../cluster/fleet/fleet-host.js';
 import type { RemoteHost } from './remote-host.js';
 

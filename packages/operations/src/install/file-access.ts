@@ -2,8 +2,8 @@
 // through its group. The modes on the operator's computer say nothing, because a umask or git has chosen them.
 import { posix } from 'node:path';
 import { shellWord } from '@reknit/base';
-import type { ProcessComponent } from '@reknit/drivers';
 import { parseReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
 import { warnings } from '../common/progress.js';
 import { type FleetMachine, IDENTITY_FILES } from './fleet-folder.js';
 

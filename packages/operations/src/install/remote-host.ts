@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { attempt, shellWord, utf8Encode } from '@reknit/base';
-import type { HealthCondition } from '@reknit/recovery';
+import type { HealthCondition } from '@reknit/health';
 import { primariesOn, whyAgentStopLoses } from '../cluster/databases/agent-stop-loss.js';
 import { warnings } from '../common/progress.js';
 import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';

@@ -1,7 +1,7 @@
 // What an upgrade by `reknit install` says of instances that stay with their files, although their declarations would let them move.
 import { attempt } from '@reknit/base';
 import { parseReknitFile } from '@reknit/host/components';
-import { componentOf, type KeptFiles, keepsHost } from '@reknit/recovery';
+import { componentOf, type KeptFiles, keepsHost } from '@reknit/model';
 import { describeStay } from '../cluster/fleet/staying-files.js';
 import type { PlannedHost } from './check-network.js';
 import type { RemoteHost } from './remote-host.js';

@@ -1,7 +1,6 @@
 // Lists and disarms the alarms of the keyspace `default`.
 import { messageOf } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { compactHistory } from '@reknit/drivers';
 import {
   AlarmAction,
   type AlarmMember,
@@ -11,6 +10,7 @@ import {
   decodeAlarmResponse,
   encodeAlarmRequest,
 } from '@reknit/etcd-api';
+import { compactHistory } from '@reknit/members';
 import { withClient } from '../cluster/store/reconfigure.js';
 import { OperationError } from '../common/operation-error.js';
 import type { KeyspaceAccess } from './keyspaces.js';

@@ -1,5 +1,5 @@
 import { type Client, Code, EtcdError, type ShardDescription } from '@reknit/client';
-import { lacksMajority } from '@reknit/recovery';
+import { lacksMajority } from '@reknit/model';
 import { OperationError } from '../common/operation-error.js';
 
 /** Returns the shards of all keyspaces, by names such as `orders/7`. A keyspace that is deleted meanwhile has none. */

@@ -1,6 +1,6 @@
 // Lets the shards of a keyspace take writes again after the alarm NOSPACE.
 import { messageOf } from '@reknit/base';
-import { compactHistory } from '@reknit/drivers';
+import { compactHistory } from '@reknit/members';
 import { findCluster } from '../cluster/deployment/find-cluster.js';
 import { connectTo } from '../cluster/store/connections.js';
 import { OperationError } from '../common/operation-error.js';

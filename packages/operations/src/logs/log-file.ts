@@ -1,7 +1,8 @@
 // Reads the lines of one log across its rotated files, and follows it. A rotation copies the log to `FILE.1` and empties it in place,
 // so a follower notices it by the bytes before its position, and finds the rest of what it was reading in the copy.
 import { closeSync, fstatSync, readSync, statSync } from 'node:fs';
-import { guardedFs, UnsafePath } from '@reknit/drivers';
+import { UnsafePath } from '@reknit/linux';
+import { guardedFs } from '@reknit/linux/guarded-fs';
 import { orElse } from '../common/files.js';
 import { hasCode, OperationError, systemReason } from '../common/operation-error.js';
 

@@ -1,8 +1,10 @@
 // Merges the logs of instances and members on this host. It reads only files, so it works without an agent.
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { instantiate, subjectsOf, timeOfLine } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import { timeOfLine } from '@reknit/examine';
 import { agentLogPath, componentsDirectory } from '@reknit/host/agent';
+import { instantiate } from '@reknit/launch';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { subjectsNamed } from '../cluster/agent/agent-request.js';
 import { privateMemberIn } from '../cluster/deployment/layout.js';

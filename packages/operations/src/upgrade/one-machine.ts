@@ -3,9 +3,9 @@
 
 import { hostname } from 'node:os';
 import { FLOOR_LEVEL } from '@reknit/base';
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import { isRunning } from '@reknit/health';
 import { type AgentStatus, readOlderCommand } from '@reknit/host/agent';
-import { isRunning } from '@reknit/recovery';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { type AgentProcess, readAgentProcess, requireOwner } from '../cluster/agent/agent-process.js';

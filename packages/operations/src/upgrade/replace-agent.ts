@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, realpathSync } from 'node:fs';
 import { FLOOR_LEVEL } from '@reknit/base';
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import {
   AgentError,
   type AgentStatus,

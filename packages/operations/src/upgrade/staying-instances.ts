@@ -1,7 +1,9 @@
 // Names the instances of a fleet that stay on their hosts after an upgrade, although their declarations would let them move.
 // An agent that has not been upgraded records no files, so the processes of this host are inspected from here.
-import { inspectProgram, isJudgedByFiles, subjectsOf } from '@reknit/drivers';
-import { keepsHost } from '@reknit/recovery';
+
+import { subjectsOf } from '@reknit/config';
+import { inspectProgram, isJudgedByFiles } from '@reknit/examine';
+import { keepsHost } from '@reknit/model';
 import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { queryAgent } from '../cluster/agent/query-agent.js';
 import { findCluster } from '../cluster/deployment/find-cluster.js';

@@ -3,8 +3,9 @@
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import type { Client } from '@reknit/client';
 import { isLoopback } from '@reknit/config';
-import { createEtcdStoreClient } from '@reknit/drivers';
-import { agentKey, compareReplicas, FLEET_KEY } from '@reknit/recovery';
+import { createEtcdStoreClient } from '@reknit/members';
+import { agentKey, FLEET_KEY } from '@reknit/model';
+import { compareReplicas } from '@reknit/repair';
 import { createNodeClock } from '@reknit/runtime/node';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { readLayout } from '../cluster/deployment/layout.js';
@@ -24,7 +25,7 @@ export interface Survey {
   readonly hosts: readonly Host[];
   /** The level of formats that the cluster uses. */
   readonly level: number;
-  /** The members will raise the level without `upgrade finish`, by the rule in packages/store/src/configuration/upgrade.ts. */
+  /** The members will raise the level without `upgrade finish`, by the rule in packages/store/store/src/configuration/upgrade.ts. */
   readonly finishesByItself: boolean;
 }
 

@@ -1,4 +1,7 @@
 // Writes the services that were found as a `reknit.yaml`. Probes and repairs are only suggested, because the user must choose them.
+
+import { parseReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
 import {
   createOwners,
   discover,
@@ -6,10 +9,8 @@ import {
   listenersSeenBy,
   listeningPortsOf,
   type Owners,
-  type ProcessComponent,
   pidsOf,
-} from '@reknit/drivers';
-import { parseReknitFile } from '@reknit/host/components';
+} from '@reknit/owners';
 import { lacksOf, requireOwner } from './lacks.js';
 
 const HEAD = `# The services that "reknit watch" has found. Remove those that you do not care about, and add probes to the others.

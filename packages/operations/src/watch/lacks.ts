@@ -1,5 +1,5 @@
 // What a look at the machine could not see.
-import type { Discovery, Lack, Owners } from '@reknit/drivers';
+import type { Discovery, Lack, Owners } from '@reknit/owners';
 import { unreachableError } from '../common/operation-error.js';
 
 const OF_PROCESSES: Lack = {

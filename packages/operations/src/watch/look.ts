@@ -1,19 +1,10 @@
 // One look at the units and containers of this machine: which are broken now, and why. It changes nothing, and connects to no service.
-import {
-  commandForOutput,
-  createOwners,
-  discover,
-  examineOwned,
-  type FoundService,
-  type Lack,
-  type OwnedFinding,
-  type Owner,
-  type Owners,
-  type ServiceState,
-} from '@reknit/drivers';
+
 import { componentFor } from '@reknit/host/agent';
-import { type Examination, type RootCause, sayExit } from '@reknit/recovery';
+import { type Examination, type RootCause, sayExit } from '@reknit/model';
+import { createOwners, discover, type FoundService, type Lack, type Owner, type Owners, type ServiceState } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
+import { commandForOutput, examineOwned, type OwnedFinding } from '@reknit/services';
 import { templateComponent } from './declaration.js';
 import { lacksOf, requireOwner } from './lacks.js';
 

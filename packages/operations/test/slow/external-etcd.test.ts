@@ -1,5 +1,7 @@
 // What an agent does to an etcd that only holds its records. Both servers are scripted, and count the calls that they get.
-import { createInstruments, createNodePlatform } from '@reknit/drivers';
+
+import { createNodePlatform } from '@reknit/members';
+import { createInstruments } from '@reknit/programs';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';

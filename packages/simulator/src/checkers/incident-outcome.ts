@@ -1,7 +1,7 @@
 // This file compares the recovery engine's incident records with the fault that was really injected: was the diagnosis right,
 // was the fault repaired or correctly escalated, and was everything else left alone? Drills on real processes and simulated runs
 // both use it.
-import type { FaultName, Incident, Verdict } from '@reknit/recovery';
+import type { FaultName, Incident, Verdict } from '@reknit/model';
 
 /** The expected reaction of the recovery engine, which is not told about the fault. */
 export interface Expectation {

@@ -1,6 +1,7 @@
 // Writes to every instance all the time, replicates, and checks what was acknowledged.
 import type { Millis } from '@reknit/base';
-import { generationOf, type ReplicationSettings } from '@reknit/recovery';
+import { generationOf } from '@reknit/failover';
+import type { ReplicationSettings } from '@reknit/model';
 import type { Database } from './database.js';
 import { WRITE_BYTES } from './files.js';
 import type { FailoverWorld } from './world.js';

@@ -1,15 +1,8 @@
 // A model of one database instance. `durable` behaves like PostgreSQL. `volatile` and `restoring` behave like Redis without and
 // with persistence: they lose their own position with their process, and following overwrites their data.
-import {
-  type Extent,
-  type FileScan,
-  newHistory,
-  type Observation,
-  type Peer,
-  type Position,
-  type ReplicaSet,
-  withGeneration,
-} from '@reknit/recovery';
+
+import { newHistory, withGeneration } from '@reknit/failover';
+import type { Extent, FileScan, Observation, Peer, Position, ReplicaSet } from '@reknit/model';
 import { extentOf, type Files, type History, lineageUpTo, type OutsideWrites, WRITE_BYTES } from './files.js';
 import type { FailoverWorld } from './world.js';
 

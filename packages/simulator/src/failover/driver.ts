@@ -1,17 +1,17 @@
 // The replication driver of a simulated database, for one process of its agent. A call takes effect even if the agent is killed meanwhile.
 import type { Millis } from '@reknit/base';
-import {
-  type Call,
-  type FileScan,
-  type Inspection,
-  isClearedBy,
-  type Observation,
-  type Peer,
-  type Position,
-  type ReplicaSet,
-  type ReplicationDriver,
-  type Volume,
-} from '@reknit/recovery';
+import { isClearedBy } from '@reknit/failover';
+import type {
+  Call,
+  FileScan,
+  Inspection,
+  Observation,
+  Peer,
+  Position,
+  ReplicaSet,
+  ReplicationDriver,
+  Volume,
+} from '@reknit/model';
 import { type AllowedLoss, type Clients, isCommitted } from './clients.js';
 import type { AdminCommand, Database } from './database.js';
 import type { Caller } from './store.js';

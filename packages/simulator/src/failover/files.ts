@@ -1,5 +1,6 @@
 // What one volume of a simulated database holds.
-import { ANCESTORS_MAX, type Extent, type Observation } from '@reknit/recovery';
+import { ANCESTORS_MAX } from '@reknit/failover';
+import type { Extent, Observation } from '@reknit/model';
 
 export const WRITE_BYTES = 100;
 

@@ -2,15 +2,14 @@
 import { type Millis, newestLevel } from '@reknit/base';
 import {
   type Failover,
-  type Peer,
-  type ReplicationSettings,
   RoleExecutor,
   type RoleMemory,
   type RolePorts,
   type RoleReport,
   type RoleRestraint,
   type RoleView,
-} from '@reknit/recovery';
+} from '@reknit/failover';
+import type { Peer, ReplicationSettings } from '@reknit/model';
 import type { Clock } from '@reknit/runtime';
 import type { AllowedLoss, Clients } from './clients.js';
 import type { Database } from './database.js';

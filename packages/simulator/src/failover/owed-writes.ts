@@ -2,7 +2,7 @@
 // or falls within a loss that the mode or an operator has allowed. `status` objects while it lies only in a kept copy.
 // It reads the logs themselves, and no position that Reknit computes.
 import type { Millis } from '@reknit/base';
-import { withRoles } from '@reknit/recovery';
+import { withRoles } from '@reknit/health';
 import type { Acknowledged, AllowedLoss, LossJudge } from './clients.js';
 import type { Database } from './database.js';
 import { WRITE_BYTES } from './files.js';

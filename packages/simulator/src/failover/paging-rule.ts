@@ -1,15 +1,8 @@
 // If the writes of the clients keep failing for two minutes, somebody must have been paged. The production model of health decides
 // that from the reports of the role machines. The truth checker has the same rule, with whole agents and their proxies.
 import type { Millis } from '@reknit/base';
-import {
-  DropoutCounter,
-  deriveConditions,
-  duePages,
-  type Episodes,
-  followEpisodes,
-  type HostEvidence,
-  type HostReport,
-} from '@reknit/recovery';
+import { DropoutCounter } from '@reknit/engine';
+import { deriveConditions, duePages, type Episodes, followEpisodes, type HostEvidence, type HostReport } from '@reknit/health';
 import { COMPONENT, type Host } from './host.js';
 import type { FailoverSite } from './site.js';
 

@@ -1,6 +1,6 @@
 // One run of a replicated database behind faults of the network that last for minutes.
 import type { Millis } from '@reknit/base';
-import type { duePages } from '@reknit/recovery';
+import type { duePages } from '@reknit/health';
 import { PagingRule } from './paging-rule.js';
 import { FailoverSite, type FailoverSiteOptions } from './site.js';
 import { STORE } from './world.js';

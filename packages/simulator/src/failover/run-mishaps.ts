@@ -1,6 +1,6 @@
 // One run of a replicated database whose disks fail: the data, the agent's directory and the store, apart and together.
 import type { Millis } from '@reknit/base';
-import type { RoleMemory } from '@reknit/recovery';
+import type { RoleMemory } from '@reknit/failover';
 import { watchForLastCopy } from './beyond-repair.js';
 import { type Files, withoutTail } from './files.js';
 import type { Host } from './host.js';

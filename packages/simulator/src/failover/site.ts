@@ -1,6 +1,7 @@
 // A replicated database on several simulated hosts.
 import type { Millis } from '@reknit/base';
-import { decodeRoleRecord, type ReplicationSettings, roleRecordKey, withGeneration } from '@reknit/recovery';
+import { decodeRoleRecord, roleRecordKey, withGeneration } from '@reknit/failover';
+import type { ReplicationSettings } from '@reknit/model';
 import { Clients } from './clients.js';
 import { Database, type DatabaseKind } from './database.js';
 import { COMPONENT, Host, type Site } from './host.js';

@@ -1,6 +1,6 @@
 // A linearizable store with leases. A call can be lost, can be late, and can take effect after its caller has given up.
 import type { Millis } from '@reknit/base';
-import { type CallOptions, type KeyValue, type StoreClient, StoreError, type Transaction } from '@reknit/recovery';
+import { type CallOptions, type KeyValue, type StoreClient, StoreError, type Transaction } from '@reknit/model';
 import { type FailoverWorld, STORE } from './world.js';
 
 type Entry = KeyValue & { readonly lease?: string | undefined };

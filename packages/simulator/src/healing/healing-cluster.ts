@@ -5,7 +5,8 @@
 // a fixed number of promise turns pass, far more than any chain needs. This keeps the run a function of its seed.
 import type { Millis } from '@reknit/base';
 import type { Transport } from '@reknit/client';
-import { type EngineSettings, further, type Incident } from '@reknit/recovery';
+import type { EngineSettings } from '@reknit/engine';
+import { further, type Incident } from '@reknit/model';
 import { createWorld, type World } from '@reknit/runtime/simulated';
 import { createProtocolInvariants } from '../checkers/protocol-invariants.js';
 import { newCoverage } from '../cluster/coverage.js';

@@ -4,7 +4,7 @@
 // no write is lost.
 import type { Millis } from '@reknit/base';
 import { createClient } from '@reknit/client';
-import { type Incident, isClosed, isFinal } from '@reknit/recovery';
+import { type Incident, isClosed, isFinal } from '@reknit/model';
 import { type Diagnosed, judgeHandling } from '../checkers/incident-outcome.js';
 import { judgeHistory } from '../checkers/judge.js';
 import { compareHashes, haveAppliedTheSame, haveConverged } from '../cluster/final-state.js';

@@ -1,7 +1,7 @@
 // This class polls the incidents in the store, where they outlive the agents that opened them.
 import type { Millis } from '@reknit/base';
-import { createEtcdStoreClient } from '@reknit/drivers';
-import { decodeIncident, INCIDENT_PREFIX, type Incident, isClosed, type StoreClient } from '@reknit/recovery';
+import { createEtcdStoreClient } from '@reknit/members';
+import { decodeIncident, INCIDENT_PREFIX, type Incident, isClosed, type StoreClient } from '@reknit/model';
 import type { World } from '@reknit/runtime/simulated';
 import { endpointOf } from './agent-context.js';
 import type { HealingCluster } from './healing-cluster.js';

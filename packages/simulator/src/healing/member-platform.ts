@@ -2,8 +2,9 @@
 // and free disk space. A stopped process leaves a request waiting, a dead one refuses it, and answers to a dead agent are
 // dropped.
 import { type Millis, utf8Decode, utf8Encode } from '@reknit/base';
-import type { HttpOutcome, HttpQuestion, LineHandlers, NodePlatform } from '@reknit/drivers';
 import type { HttpResponse } from '@reknit/grpc';
+import type { HttpQuestion } from '@reknit/linux';
+import type { HttpOutcome, LineHandlers, NodePlatform } from '@reknit/members';
 import { httpHandler } from '@reknit/store';
 import { CLUSTER_SECRET } from '../cluster/simulated-member.js';
 import { type AgentContext, latency, nameAt } from './agent-context.js';

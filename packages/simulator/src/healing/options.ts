@@ -1,6 +1,6 @@
 import type { Millis } from '@reknit/base';
 import type { ProtocolName } from '@reknit/consensus';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import type { Diagnosed } from '../checkers/incident-outcome.js';
 import type { AgentAction } from './action-log.js';
 import type { HealingFaultKind } from './faults/catalogue.js';

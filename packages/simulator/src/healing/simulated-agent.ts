@@ -5,8 +5,10 @@
 // its own disk and links, so that a fault can hit one alone.
 
 import type { Millis } from '@reknit/base';
-import { combineDrivers, createEtcdStoreClient, createNodeDriver, LAUNCH_VARIABLE, type NodeSpec } from '@reknit/drivers';
-import { createAgentCore, type Engine, type EngineEvent, type EngineSettings } from '@reknit/recovery';
+import { createAgentCore, type Engine, type EngineEvent, type EngineSettings } from '@reknit/engine';
+import { combineDrivers } from '@reknit/kinds';
+import { LAUNCH_VARIABLE } from '@reknit/linux';
+import { createEtcdStoreClient, createNodeDriver, type NodeSpec } from '@reknit/members';
 import type { Clock, Runtime } from '@reknit/runtime';
 import type { Machine, Prng, World } from '@reknit/runtime/simulated';
 import { lastResortOf } from '@reknit/store';

@@ -1,6 +1,8 @@
 // What a rollout promises, judged by what the simulated programs really did.
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import { isUnderWay, type RolloutRecord } from '@reknit/recovery/rollout';
+
+import { subjectsOf } from '@reknit/config';
+import type { ProcessComponent } from '@reknit/kinds';
+import { isUnderWay, type RolloutRecord } from '@reknit/rollout';
 import { isBroken, type Launched } from './programs.js';
 
 /** The version of each instance, without the jobs. */

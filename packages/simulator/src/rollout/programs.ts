@@ -1,7 +1,9 @@
 // The programs of a simulated rollout, and the production driver for them. They outlive the agent that started them.
 import type { Millis } from '@reknit/base';
-import { LOG_DEFAULTS, type ProcessComponent, ProcessDriver } from '@reknit/drivers';
-import type { Instruments, ProbeSpec } from '@reknit/recovery';
+import { LOG_DEFAULTS } from '@reknit/config';
+import type { Instruments, ProbeSpec } from '@reknit/diagnosis';
+import type { ProcessComponent } from '@reknit/kinds';
+import { ProcessDriver } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { Machine, World } from '@reknit/runtime/simulated';
 

@@ -1,7 +1,10 @@
 // Runs one rollout with the production machine, engine and driver in virtual time. The agent can be killed after any effect.
 import { assert, type Millis } from '@reknit/base';
-import { changedFields, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import { type AgentCore, createAgentCore, NO_STORE, RequestRefused } from '@reknit/recovery';
+import { subjectsOf } from '@reknit/config';
+import { type AgentCore, createAgentCore } from '@reknit/engine';
+import type { ProcessComponent } from '@reknit/kinds';
+import { NO_STORE, RequestRefused } from '@reknit/model';
+import { changedFields } from '@reknit/programs';
 import {
   type ApplyRequest,
   componentsInEffect,
@@ -10,7 +13,7 @@ import {
   type RolloutExecutor,
   type RolloutOptions,
   type RolloutRecord,
-} from '@reknit/recovery/rollout';
+} from '@reknit/rollout';
 import { createWorld } from '@reknit/runtime/simulated';
 import { brokenPromises, type RolloutHistory } from './checkers.js';
 import { Programs } from './programs.js';

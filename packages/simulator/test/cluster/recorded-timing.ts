@@ -3,11 +3,11 @@
 // that carried no level. This file brings that timing back. It changes nothing else after the founding.
 import { onTestFinished } from 'vitest';
 import { SimulatedNetwork } from '../../../runtime/src/simulated/network.js';
-import { Quarantine } from '../../../store/src/cluster/quarantine.js';
-import { Reconfiguration } from '../../../store/src/configuration/reconfiguration.js';
-import { Comparison } from '../../../store/src/forks/comparison.js';
-import { StoreMember } from '../../../store/src/member.js';
-import { decodeHandshake } from '../../../store/src/peers/handshake.js';
+import { Quarantine } from '../../../store/store/src/cluster/quarantine.js';
+import { Reconfiguration } from '../../../store/store/src/configuration/reconfiguration.js';
+import { Comparison } from '../../../store/store/src/forks/comparison.js';
+import { StoreMember } from '../../../store/store/src/member.js';
+import { decodeHandshake } from '../../../store/store/src/peers/handshake.js';
 
 const LEVEL_BYTES = 4;
 /** The simulated network adds these to each frame. */

@@ -1,5 +1,5 @@
 // Scripts for a database with one instance, whose data are moved, copied or put back.
-import { historyOf, MAIN_HISTORY, withGeneration } from '@reknit/recovery';
+import { historyOf, MAIN_HISTORY, withGeneration } from '@reknit/failover';
 import type { Files } from '../../src/failover/files.js';
 import type { FailoverSite } from '../../src/index.js';
 import { demand, needsApproval, type Options, RESTORING, SYNC, scenario } from './script.js';

@@ -1,4 +1,4 @@
-import type { RolloutDriver, RolloutOptions } from '@reknit/recovery/rollout';
+import type { RolloutDriver, RolloutOptions } from '@reknit/rollout';
 
 export type Adapt = (options: RolloutOptions) => RolloutOptions;
 

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { searchSize, seedsFrom } from '../../../../tests/support/search-size.js';
-import { Comparison } from '../../../store/src/forks/comparison.js';
+import { Comparison } from '../../../store/store/src/forks/comparison.js';
 import type { ForkOptions, ForkReport } from '../../src/cluster/fork-run.js';
 import { simulateForks } from '../../src/index.js';
 import { useRecordedTiming } from '../cluster/recorded-timing.js';

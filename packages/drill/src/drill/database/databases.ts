@@ -3,8 +3,9 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Millis } from '@reknit/base';
-import { findPostgresBinaries, PostgresSession, RedisConnection } from '@reknit/drivers';
 import { invalidError, orElse } from '@reknit/operations/common';
+import { findPostgresBinaries, PostgresSession } from '@reknit/postgres';
+import { RedisConnection } from '@reknit/redis';
 import { clock } from '../../platform.js';
 import { type DatabaseKind, type DatabaseSubject, DROPPED_TABLE } from '../subjects.js';
 

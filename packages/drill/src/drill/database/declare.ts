@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { readSettingsFile } from '@reknit/operations/cluster';
 import { invalidError } from '@reknit/operations/common';
 import { freePortBlock } from '../../kit/index.js';

@@ -2,7 +2,9 @@
 // until it could fail over again.
 
 import type { Millis } from '@reknit/base';
-import { childrenOf } from '@reknit/drivers';
+import type { EngineEvent } from '@reknit/engine';
+import { childrenOf } from '@reknit/linux';
+import { isClosed } from '@reknit/model';
 import {
   askAgent,
   backUpDatabase,
@@ -13,7 +15,6 @@ import {
   switchOver,
 } from '@reknit/operations/cluster';
 import { OperationError, poll, reasonOf, sleep } from '@reknit/operations/common';
-import { type EngineEvent, isClosed } from '@reknit/recovery';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { CheckedWriter, objectionsToRestore } from '../../kit/index.js';
 import { IncidentWatch } from '../../load/incident-watch.js';

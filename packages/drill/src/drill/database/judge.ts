@@ -1,6 +1,7 @@
 // Compares three records of a round: the fault, the engine's incidents, and what the clients saw.
 import type { Millis } from '@reknit/base';
-import { type Incident, isFailover, NO_LOSS, verdictOf } from '@reknit/recovery';
+import { NO_LOSS } from '@reknit/failover';
+import { type Incident, isFailover, verdictOf } from '@reknit/model';
 import { judgeWrites, longestPauseMs, objectionsTo, type Write } from '../../kit/index.js';
 import { COMPONENT } from './declare.js';
 

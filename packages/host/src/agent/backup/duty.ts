@@ -2,7 +2,10 @@
 // that one reports. Problems become incidents, which close by themselves.
 import type { Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
-import { BACKUP_KEY, DutyLease, type Engine, type ProblemKind, type StoreClient } from '@reknit/recovery';
+import type { Engine } from '@reknit/engine';
+import type { ProblemKind } from '@reknit/failover';
+import { DutyLease } from '@reknit/fleet';
+import { BACKUP_KEY, type StoreClient } from '@reknit/model';
 import type { Clock, Logger, Timer } from '@reknit/runtime';
 import type { BackupPoint } from './messages.js';
 import { type BackupProblem, problemOf } from './problems.js';

@@ -2,7 +2,8 @@
 
 import { formatDuration, type Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
-import { type OngoingProblem, type ProblemKind, problemKindOf } from '@reknit/recovery';
+import type { OngoingProblem } from '@reknit/engine';
+import { type ProblemKind, problemKindOf } from '@reknit/failover';
 import type { Failure } from './messages.js';
 
 export interface BackupProblem extends OngoingProblem {

@@ -2,7 +2,7 @@
 // ends or falls silent is started again with back-off. Nothing here touches a member or a component.
 import { backOffMs, type Millis } from '@reknit/base';
 import type { BackupSettings } from '@reknit/config';
-import { type ProblemKind, problemKindOf } from '@reknit/recovery';
+import { type ProblemKind, problemKindOf } from '@reknit/failover';
 import type { Clock } from '@reknit/runtime';
 import type { BackupPoint, Failure, Message, Progress, Task } from './messages.js';
 import { type BackupProblem, isWorthAnIncident, problemsOf } from './problems.js';

@@ -1,7 +1,7 @@
 // The channels and heartbeats of a running agent, which `reknit apply` changes.
 
 import { isHeartbeat, type PageSpec } from '@reknit/config';
-import type { PageChannel } from '@reknit/recovery';
+import type { PageChannel } from '@reknit/health';
 import type { Runtime, Timer } from '@reknit/runtime';
 import { callHeartbeat, channelOf, nameOf } from '../pages.js';
 import { startHeartbeat } from './heartbeat.js';

@@ -1,6 +1,6 @@
 // Calls a URL regularly, so that the service behind it can page when no agent calls any more.
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
-import { retryAfterOf } from '@reknit/recovery';
+import { retryAfterOf } from '@reknit/health';
 import type { Runtime, Timer } from '@reknit/runtime';
 
 export interface HeartbeatOptions {

@@ -3,8 +3,8 @@
 import { STATUS_CODES } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Millis } from '@reknit/base';
+import { RefusalError } from '@reknit/health';
 import { fetchOutbound, NoRouteError } from '@reknit/outbound';
-import { RefusalError } from '@reknit/recovery';
 import type { PageFormat } from './formats/format.js';
 import { type Destination, type Environment, resolveDestination } from './values.js';
 

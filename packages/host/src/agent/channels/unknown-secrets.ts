@@ -1,6 +1,9 @@
 // The output of a service whose variables could not be read cannot be cleared of their values, so no page may quote it.
-import { type OwnedDriver, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import type { PageChannel } from '@reknit/recovery';
+
+import { subjectsOf } from '@reknit/config';
+import type { PageChannel } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { OwnedDriver } from '@reknit/services';
 import { withoutQuotes } from './without-quotes.js';
 
 /** A page quotes the links of its chain too, and the conditions that it speaks for. Any mention of the name therefore counts. */

@@ -1,7 +1,8 @@
 // Words a page for a channel that must not get what a program has written. Any free text may quote that, so none is copied:
 // the page is built anew from names, and from the fixed texts of the catalogue.
-import type { RootCause } from '@reknit/recovery';
-import { CAUSES, withoutQuotedText } from '@reknit/recovery/causes';
+
+import { CAUSES, withoutQuotedText } from '@reknit/diagnosis/causes';
+import type { RootCause } from '@reknit/model';
 import type { Page } from './formats/format.js';
 
 export function withoutQuotes(page: Page): Page {

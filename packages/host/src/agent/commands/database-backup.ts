@@ -1,5 +1,5 @@
 // The entries of the command table for the backup of a database. Each starts a long operation, whose `result` is the engine's.
-import type { Engine } from '@reknit/recovery';
+import type { Engine } from '@reknit/engine';
 import * as v from 'valibot';
 import { command, query } from './entry.js';
 import { flag, number, oneOf, text } from './fields.js';

@@ -1,9 +1,9 @@
 // What an entry of the command table consists of, and what its handler is given.
 
 import type { PageSpec } from '@reknit/config';
-import type { ExistingEtcd } from '@reknit/drivers';
-import type { Engine, Why } from '@reknit/recovery';
-import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/recovery/rollout';
+import type { Engine, Why } from '@reknit/engine';
+import type { ExistingEtcd } from '@reknit/members';
+import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type * as v from 'valibot';
 import type { AgentConfig } from '../agent-config.js';

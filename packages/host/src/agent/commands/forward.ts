@@ -1,7 +1,8 @@
 // Finds the host on which a command runs, and sends it there.
 
 import { say } from '@reknit/base/codes';
-import { FRESH_MS, type HealthEvidence } from '@reknit/recovery';
+import type { HealthEvidence } from '@reknit/health';
+import { FRESH_MS } from '@reknit/model';
 import { AgentError, detailOf } from '../agent-error.js';
 import type { Peers } from '../remote/run-on-host.js';
 import type { AgentParts, CommandEntry } from './entry.js';

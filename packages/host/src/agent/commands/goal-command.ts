@@ -1,9 +1,9 @@
 // The command by which an agent judges a goal. It answers as soon as the goal or one of its parts changes its state, and otherwise
 // after a few seconds.
 import { attempt, type Millis } from '@reknit/base';
-import { readLastLine } from '@reknit/drivers';
-import type { EngineStatus } from '@reknit/recovery';
-import { advanceGoal, type Goal, type GoalFacts, outdatedIn } from '@reknit/recovery/rollout';
+import type { EngineStatus } from '@reknit/health';
+import { readLastLine } from '@reknit/members';
+import { advanceGoal, type Goal, type GoalFacts, outdatedIn } from '@reknit/rollout';
 import { sleep } from '@reknit/runtime';
 import * as v from 'valibot';
 import { type AgentParts, query } from './entry.js';

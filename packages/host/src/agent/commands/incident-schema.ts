@@ -1,6 +1,6 @@
 // The record of an incident, as commands return it and as hooks get it.
 
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import * as v from 'valibot';
 import { BASE_FACT, ROOT_CAUSE } from '../../generated/causes.js';
 import { SAMPLES, UNAVAILABLE } from './cause-schema.js';

@@ -1,6 +1,7 @@
 // Finds what a command names on this host, or refuses the command.
 import { type Message, say, withCode } from '@reknit/base/codes';
-import type { Engine, Incident } from '@reknit/recovery';
+import type { Engine } from '@reknit/engine';
+import type { Incident } from '@reknit/model';
 import { AgentError } from '../agent-error.js';
 
 const refusal = (reason: string, cure: string): Error =>

@@ -1,8 +1,10 @@
 // What the commands return. The schemas of `--json` are composed of the same parts.
 
-import type { ProcessComponent } from '@reknit/drivers';
+import type { Copies, CopyState, Switchover, Why } from '@reknit/engine';
 import type { SwimPeerStatus } from '@reknit/failure-detector';
-import type { Copies, CopyState, EngineStatus, HealthCondition, HealthEvidence, Pause, Switchover, Why } from '@reknit/recovery';
+import type { EngineStatus, HealthCondition, HealthEvidence } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { Pause } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
 import * as v from 'valibot';
 import { ROOT_CAUSE } from '../../generated/causes.js';

@@ -3,9 +3,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
 import type { PageSpec } from '@reknit/config';
-import type { ExistingEtcd, NodeSpec } from '@reknit/drivers';
-import { BACKUP_SUBJECT, conditionsNamed, type Engine, type MemberAnswers, type Mode } from '@reknit/recovery';
-import { isUnderWay } from '@reknit/recovery/rollout';
+import type { Engine } from '@reknit/engine';
+import { conditionsNamed, type MemberAnswers } from '@reknit/health';
+import type { ExistingEtcd, NodeSpec } from '@reknit/members';
+import { BACKUP_SUBJECT, type Mode } from '@reknit/model';
+import { isUnderWay } from '@reknit/rollout';
 import * as v from 'valibot';
 import { parseDeclaration, parseNodes, parsePages, parseStore } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';

@@ -1,5 +1,5 @@
 // Chooses where the dashboard listens. It has the weakest claim to a port, so it avoids every port that something else may need.
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import type { AgentConfig } from '../agent-config.js';
 
 /** It is far from 7400, the usual port of a fleet's agents. */

@@ -4,7 +4,7 @@
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { messageOf } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import type { Engine } from '@reknit/recovery';
+import type { Engine } from '@reknit/engine';
 import type { Runtime } from '@reknit/runtime';
 import { createTls, type Tls } from '@reknit/runtime/node';
 import type { AgentConfig } from '../agent-config.js';

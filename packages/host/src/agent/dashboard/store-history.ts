@@ -1,8 +1,8 @@
 // Keeps the last hour of the members' load for the dashboard's charts. The agent keeps it, because a member would lose it in the
 // very crash that somebody wants to look at.
 import { type Millis, parseJson } from '@reknit/base';
-import type { NodePlatform } from '@reknit/drivers';
-import type { StoreClient } from '@reknit/recovery';
+import type { NodePlatform } from '@reknit/members';
+import type { StoreClient } from '@reknit/model';
 import type { Clock, Timer } from '@reknit/runtime';
 import * as v from 'valibot';
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
-import type { ComparisonMemory, ComparisonRecords } from '@reknit/recovery';
+import type { ComparisonMemory, ComparisonRecords } from '@reknit/engine';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { noteRegression } from './history.js';

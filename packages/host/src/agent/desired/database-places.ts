@@ -2,8 +2,10 @@
 import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { attempt } from '@reknit/base';
-import { instantiate, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import type { SubjectStatus } from '@reknit/recovery';
+import { subjectsOf } from '@reknit/config';
+import type { SubjectStatus } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
 import type { Declaration } from './rollout.js';
 
 interface Place {

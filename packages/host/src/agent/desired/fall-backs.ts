@@ -1,9 +1,12 @@
 // When a changed program cannot run, the engine goes back to its earlier command, directory and environment. This makes a revision of
 // that, so that the declaration says what runs, and the next `apply` finds a difference. It needs neither a quorum nor a controller.
 import { attempt, type Millis, nextBackOffMs } from '@reknit/base';
-import { type ProcessComponent, type ProcessDriver, subjectsOf } from '@reknit/drivers';
-import { type Driver, type FallBackReport, RequestRefused, routeDriver } from '@reknit/recovery';
-import type { Change, RolloutExecutor } from '@reknit/recovery/rollout';
+import { subjectsOf } from '@reknit/config';
+import type { FallBackReport } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import { type Driver, RequestRefused, routeDriver } from '@reknit/model';
+import type { ProcessDriver } from '@reknit/programs';
+import type { Change, RolloutExecutor } from '@reknit/rollout';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Specification } from './specification.js';
 

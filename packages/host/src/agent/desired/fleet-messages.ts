@@ -1,6 +1,6 @@
 // Checks the requests and the orders of a fleet's rollouts. Their senders have proved the secret, so this guards against mistakes:
 // a declaration that is stored unchecked would keep the next agent from starting.
-import type { FleetAnswer, FleetRequest, HostOrder } from '@reknit/recovery/rollout';
+import type { FleetAnswer, FleetRequest, HostOrder } from '@reknit/rollout';
 import * as v from 'valibot';
 import { FLEET_RECORD, SHARE } from '../agent-config.js';
 

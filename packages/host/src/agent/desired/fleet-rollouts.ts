@@ -4,8 +4,9 @@
 import { createHmac } from 'node:crypto';
 import { acceptedSecrets, deferred, type Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import { type ProcessDriver, withReleases } from '@reknit/drivers';
-import { type DeclarationReport, isReporting, markOf, type StoreClient } from '@reknit/recovery';
+import { type DeclarationReport, isReporting, markOf } from '@reknit/health';
+import type { StoreClient } from '@reknit/model';
+import { type ProcessDriver, withReleases } from '@reknit/programs';
 import {
   FleetController,
   FleetFollower,
@@ -15,7 +16,7 @@ import {
   isUnderWay,
   type KnownHost,
   NO_STAMP,
-} from '@reknit/recovery/rollout';
+} from '@reknit/rollout';
 import { sleep } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';

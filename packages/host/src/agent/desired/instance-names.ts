@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
-import { type Component, numberOf, type RolloutRecord } from '@reknit/recovery/rollout';
+import { type Component, numberOf, type RolloutRecord } from '@reknit/rollout';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { agentDirectory } from '../agent-files.js';

@@ -1,8 +1,9 @@
 // Names the version of a job by what it runs: its command, its environment and its directory.
 import { slowDigest } from '@reknit/config';
-import { type ProcessComponent, withReleases } from '@reknit/drivers';
-import type { JobVersion } from '@reknit/recovery';
-import type { RolloutRecord } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { JobVersion } from '@reknit/model';
+import { withReleases } from '@reknit/programs';
+import type { RolloutRecord } from '@reknit/rollout';
 import type { Declaration } from './rollout.js';
 
 const digestOf = ({ name, command, env, cwd, release = cwd }: ProcessComponent): string =>

@@ -1,22 +1,13 @@
 // Checks a declaration against this machine, before any host stops an instance for it.
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import {
-  ADDRESS_VARIABLE,
-  backupObstacle,
-  changedFields,
-  describeTakenPort,
-  instantiate,
-  kindObstacle,
-  listenersOn,
-  listeningPorts,
-  listenObstacle,
-  type ProcessComponent,
-  type ProcessDriver,
-  type ProcessPlatform,
-  subjectsOf,
-} from '@reknit/drivers';
-import type { SubjectStatus } from '@reknit/recovery';
+import { subjectsOf } from '@reknit/config';
+import type { SubjectStatus } from '@reknit/health';
+import { ADDRESS_VARIABLE, type ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
+import { describeTakenPort, listenersOn, listeningPorts } from '@reknit/linux';
+import { backupObstacle, changedFields, kindObstacle, type ProcessDriver, type ProcessPlatform } from '@reknit/programs';
+import { listenObstacle } from '@reknit/proxy';
 import { findPageProblems } from '../channels/values.js';
 import { whyPartedFromData } from './database-places.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';

@@ -1,8 +1,10 @@
 // The releases of each component: the directories that it has run from, who deployed them, and which were withdrawn. They follow
 // from the revisions, but are remembered for longer.
-import { isFront, type ProcessComponent } from '@reknit/drivers';
-import type { DeployedRelease } from '@reknit/recovery';
-import { isRollback } from '@reknit/recovery/rollout';
+
+import type { ProcessComponent } from '@reknit/kinds';
+import type { DeployedRelease } from '@reknit/model';
+import { isFront } from '@reknit/proxy';
+import { isRollback } from '@reknit/rollout';
 
 export interface Release extends Omit<DeployedRelease, 'name'> {
   readonly component: string;

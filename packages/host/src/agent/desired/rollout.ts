@@ -1,10 +1,12 @@
 // The types of a rollout, narrowed to the declarations of this agent.
 
 import type { BackupSettings, PageSpec } from '@reknit/config';
-import { changedFields, type ProcessComponent, subjectsOf } from '@reknit/drivers';
-import type { ApplyRequest as AnyApplyRequest, ComponentRules } from '@reknit/recovery/rollout';
+import { subjectsOf } from '@reknit/config';
+import type { ProcessComponent } from '@reknit/kinds';
+import { changedFields } from '@reknit/programs';
+import type { ApplyRequest as AnyApplyRequest, ComponentRules } from '@reknit/rollout';
 
-export { type ApplyAnswer, leavingSubjects, type Rollout } from '@reknit/recovery/rollout';
+export { type ApplyAnswer, leavingSubjects, type Rollout } from '@reknit/rollout';
 
 /** The part of reknit.yaml that can change while the agent runs. */
 export interface Declaration {

@@ -3,9 +3,9 @@
 import { realpathSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import type { ProcessComponent } from '@reknit/drivers';
-import type { DeployedRelease } from '@reknit/recovery';
-import type { Progress, Rollout, RolloutJournal, RolloutRecord, WithdrawnRelease } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { DeployedRelease } from '@reknit/model';
+import type { Progress, Rollout, RolloutJournal, RolloutRecord, WithdrawnRelease } from '@reknit/rollout';
 import type { Clock } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';

@@ -1,7 +1,9 @@
 // After a rollback, a failed deploy or a fall-back, the operator's file still names what was withdrawn. The configuration remembers
 // that, so that a start with the untouched file does not bring it back.
-import { changedFields, type ProcessComponent } from '@reknit/drivers';
-import { isRollback, type Rollout, type RolloutRecord } from '@reknit/recovery/rollout';
+
+import type { ProcessComponent } from '@reknit/kinds';
+import { changedFields } from '@reknit/programs';
+import { isRollback, type Rollout, type RolloutRecord } from '@reknit/rollout';
 import type { AgentConfig } from '../agent-config.js';
 import type { Declaration } from './rollout.js';
 

@@ -1,6 +1,7 @@
 // Describes for `why` how the agents of other machines see a subject.
+
+import type { Why } from '@reknit/engine';
 import type { VoteCount } from '@reknit/failure-detector';
-import type { Why } from '@reknit/recovery';
 import type { Gossip } from './gossip.js';
 
 /** A question about one subject gets its votes in any case. A question about all gets those of the unhealthy subjects only. */

@@ -1,7 +1,8 @@
 // Keeps the last health report of each other agent. If two agents cannot reach each other, a third passes their reports on, so that a cut
 // between two hosts does not look like the loss of one.
 import type { Millis } from '@reknit/base';
-import { FRESH_MS, type HostReport } from '@reknit/recovery';
+import type { HostReport } from '@reknit/health';
+import { FRESH_MS } from '@reknit/model';
 import type { Clock } from '@reknit/runtime';
 import type { HealthViews } from './health-message.js';
 

@@ -6,6 +6,7 @@
 // then it treats its own votes as stale too.
 
 import { type ClusterSecret, type Millis, ownValue, unreachable } from '@reknit/base';
+import { type ClockReading, type Instruments, steadyStamp } from '@reknit/diagnosis';
 import {
   type CountedVote,
   type Peer,
@@ -16,15 +17,9 @@ import {
   type VoteCount,
   type Witness,
 } from '@reknit/failure-detector';
-import {
-  type ClockReading,
-  type FleetLink,
-  type HostEvidence,
-  type HostReport,
-  type Instruments,
-  steadyStamp,
-  type VoteSignal,
-} from '@reknit/recovery';
+import type { FleetLink } from '@reknit/fleet';
+import type { HostEvidence, HostReport } from '@reknit/health';
+import type { VoteSignal } from '@reknit/model';
 import type { Runtime, Timer } from '@reknit/runtime';
 import { removalOf } from '../roster/roster.js';
 import type { RosterKeeper } from '../roster/roster-keeper.js';

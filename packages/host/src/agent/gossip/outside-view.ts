@@ -5,7 +5,7 @@
 
 import { attempt } from '@reknit/base';
 import { isLoopback } from '@reknit/config';
-import { Detectors, type Instruments, type ProbeSpec } from '@reknit/recovery';
+import { Detectors, type Instruments, type ProbeSpec } from '@reknit/diagnosis';
 import type { Runtime } from '@reknit/runtime';
 import type { OutsideProbe, Owned, Views } from './gossip-message.js';
 

@@ -1,7 +1,7 @@
 // Measures the wall clocks of other machines against this one's. A message carries the sender's wall clock and echoes our
 // last time stamp, which gives the round trip and thus the uncertainty of the reading.
 import type { Millis } from '@reknit/base';
-import type { ClockReading } from '@reknit/recovery';
+import type { ClockReading } from '@reknit/diagnosis';
 import type { Clock } from '@reknit/runtime';
 import type { Views } from './gossip-message.js';
 

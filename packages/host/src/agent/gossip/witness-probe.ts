@@ -1,7 +1,9 @@
 // Asks, as a witness, whether a member answers at all. Every agent does that each second, so the connection is kept. The probe of a
 // program's port needs a new one each time, because the acceptance is its answer.
-import { askProbe, type NodePlatform } from '@reknit/drivers';
-import type { Instruments } from '@reknit/recovery';
+
+import type { Instruments } from '@reknit/diagnosis';
+import type { NodePlatform } from '@reknit/members';
+import { askProbe } from '@reknit/programs';
 
 export function createWitnessProbe(platform: Pick<NodePlatform, 'line'>): Instruments['ask'] {
   const lines = new Map<string, ReturnType<NodePlatform['line']>>();

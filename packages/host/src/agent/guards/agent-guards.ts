@@ -3,8 +3,9 @@
 import { existsSync } from 'node:fs';
 import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import { type ProcessComponent, unloadedClients } from '@reknit/drivers';
-import type { AgentReport, Problem } from '@reknit/recovery';
+import { unloadedClients } from '@reknit/databases';
+import type { AgentReport, Problem } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
 import type { Runtime } from '@reknit/runtime';
 import { lockWarning } from '@reknit/runtime/node';
 import { agentDirectory, lockPath } from '../agent-files.js';

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { attempt } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import type { Problem } from '@reknit/recovery';
+import type { Problem } from '@reknit/health';
 import { nodePath } from '@reknit/runtime/node';
 
 function loadFrom(held: ReadonlyMap<string, number>): void {

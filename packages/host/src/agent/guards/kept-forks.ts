@@ -1,6 +1,6 @@
 // The data of a forked member stay a problem of their host until a person has deleted them.
 import { say } from '@reknit/base/codes';
-import type { Problem } from '@reknit/recovery';
+import type { Problem } from '@reknit/health';
 import type { Disk } from '@reknit/runtime';
 import { keptForks } from '@reknit/store';
 import type { AgentConfig } from '../agent-config.js';

@@ -1,5 +1,6 @@
 // Renders the agent's metrics. This module is loaded on demand.
-import type { EngineEvent, EngineStatus, HealthCondition } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import type { EngineStatus, HealthCondition } from '@reknit/health';
 import { Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 import type { EventLog } from '../event-log.js';

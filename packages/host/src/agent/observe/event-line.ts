@@ -1,5 +1,6 @@
 // The level and fields of an event in the agent's log, for tools that filter by them.
-import { type EngineEvent, type PhaseKind, verdictOf } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import { type PhaseKind, verdictOf } from '@reknit/model';
 import type { LogLevel } from '@reknit/runtime';
 
 /** An error should wake an operator, and a warning can wait until the morning. */

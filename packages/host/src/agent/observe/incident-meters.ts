@@ -1,7 +1,8 @@
 // Counters and histograms of what the engine does, fed by its events while they happen.
 //
 // An incident that was escalated to a human and then resolved counts under both outcomes.
-import { type EngineEvent, type Incident, isClosed, isFinal, type PhaseKind, type Times, verdictOf } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import { type Incident, isClosed, isFinal, type PhaseKind, type Times, verdictOf } from '@reknit/model';
 import { Counter, exponentialBuckets, Histogram, type Registry } from 'prom-client';
 
 /** The buckets range from 5 ms, below which nothing is detected remotely, to 11 minutes. */

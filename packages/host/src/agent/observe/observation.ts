@@ -1,6 +1,6 @@
 // Starts the agent's metrics server and, if the environment asks for them, its traces. Most agents are never scraped, so the
 // library of the metrics is loaded by the first request, or once many events wait to be counted.
-import type { EngineEvent } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
 import type { Clock } from '@reknit/runtime';
 import type { MetricsSource, MetricsText } from './agent-metrics.js';
 import { type MetricsServerOptions, startMetricsServer } from './metrics-server.js';

@@ -1,14 +1,7 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
-import {
-  type EngineStatus,
-  type HealthCondition,
-  healthOf,
-  isBadSignal,
-  noticesAmong,
-  type Signal,
-  signalKey,
-} from '@reknit/recovery';
+import { type EngineStatus, type HealthCondition, healthOf, noticesAmong } from '@reknit/health';
+import { isBadSignal, type Signal, signalKey } from '@reknit/model';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
 

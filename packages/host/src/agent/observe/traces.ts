@@ -9,7 +9,8 @@ import { type Attributes, type Context, ROOT_CONTEXT, SpanStatusCode, TraceFlags
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import { BatchSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
-import { type Chapter, chapterOf, type Incident, isClosed, type Mark, type Span } from '@reknit/recovery';
+import { type Chapter, chapterOf, type Mark, type Span } from '@reknit/health';
+import { type Incident, isClosed } from '@reknit/model';
 import type { Clock } from '@reknit/runtime';
 import type { EventLog } from '../event-log.js';
 

@@ -1,7 +1,9 @@
 // Compares and sets the passwords of the database instances on this host.
 import { attempt, messageOf } from '@reknit/base';
-import { slowDigest } from '@reknit/config';
-import { envFileEntries, type InstancePasswords, instantiate, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { slowDigest, subjectsOf } from '@reknit/config';
+import type { ProcessComponent } from '@reknit/kinds';
+import { envFileEntries, instantiate } from '@reknit/launch';
+import type { InstancePasswords } from '@reknit/programs';
 import { AgentError } from '../agent-error.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
 import type { Answered, PasswordsReport } from './reports.js';

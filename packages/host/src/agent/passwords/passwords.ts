@@ -4,8 +4,9 @@
 // env files declare. The question needs no `fleet.remoteCommands`, but an order to another host does.
 import { type Millis, messageOf, pollFor } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import type { ProcessComponent } from '@reknit/drivers';
-import { type Engine, FRESH_MS, type Peer as Instance } from '@reknit/recovery';
+import type { Engine } from '@reknit/engine';
+import type { ProcessComponent } from '@reknit/kinds';
+import { FRESH_MS, type Peer as Instance } from '@reknit/model';
 import type { Runtime } from '@reknit/runtime';
 import * as v from 'valibot';
 import type { AgentConfig } from '../agent-config.js';

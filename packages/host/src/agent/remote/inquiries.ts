@@ -1,7 +1,8 @@
 // How one agent has another examine an instance.
 import { say } from '@reknit/base/codes';
-import type { ClockReading, Engine } from '@reknit/recovery';
-import { type Inquiries, LEADS_MAX, type Testimony } from '@reknit/recovery/causes';
+import type { ClockReading } from '@reknit/diagnosis';
+import { type Inquiries, LEADS_MAX, type Testimony } from '@reknit/diagnosis/causes';
+import type { Engine } from '@reknit/engine';
 import * as v from 'valibot';
 import { TESTIMONY } from '../../generated/reports.js';
 import { AgentError } from '../agent-error.js';

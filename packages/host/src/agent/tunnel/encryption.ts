@@ -16,8 +16,8 @@ import {
   type PeerEncryption,
   type PeerPaths,
   WIRES,
-} from '@reknit/drivers/peers';
-import type { Call, Peer } from '@reknit/recovery';
+} from '@reknit/databases/peers';
+import type { Call, Peer } from '@reknit/model';
 import type { Runtime, Timer } from '@reknit/runtime';
 import { EncryptionMarks, type Mark } from './encryption-marks.js';
 import { knock, NO_ENTRANCE } from './knock.js';

@@ -2,7 +2,7 @@
 
 import { connect } from 'node:net';
 import type { Millis } from '@reknit/base';
-import type { Endpoint, Wire } from '@reknit/drivers/peers';
+import type { Endpoint, Wire } from '@reknit/databases/peers';
 
 /** The tunnel gives up sooner, and says why. */
 const ANSWER_MS: Millis = 6000;

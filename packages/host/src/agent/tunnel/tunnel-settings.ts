@@ -1,7 +1,7 @@
 // The file through which an agent tells the tunnel of its host what to serve.
 
 import { type CertificateFiles, isWildcard } from '@reknit/config';
-import { type Endpoint, textOfEndpoint } from '@reknit/drivers/peers';
+import { type Endpoint, textOfEndpoint } from '@reknit/databases/peers';
 
 /** A database on this host. Connections from other hosts leave the tunnel there. */
 export interface Exit extends Endpoint {

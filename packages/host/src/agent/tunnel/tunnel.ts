@@ -6,7 +6,7 @@
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { type Millis, messageOf, ownValue } from '@reknit/base';
-import { type Endpoint, isSameEndpoint, NO_TUNNEL, textOfEndpoint, WIRES, type Wire } from '@reknit/drivers/peers';
+import { type Endpoint, isSameEndpoint, NO_TUNNEL, textOfEndpoint, WIRES, type Wire } from '@reknit/databases/peers';
 import type { Logger } from '@reknit/runtime';
 import { createTls, type Tls } from '@reknit/runtime/node';
 import { type Entrance, listenersOf, type TunnelSettings } from './tunnel-settings.js';

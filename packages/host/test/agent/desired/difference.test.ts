@@ -1,7 +1,8 @@
-import type { InstanceDrift, ProcessComponent } from '@reknit/drivers';
-import { difference, findPortConflict, planSteps } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { InstanceDrift } from '@reknit/rollout';
+import { difference, findPortConflict, planSteps } from '@reknit/rollout';
 import { describe, expect, it } from 'vitest';
-import { defaultComponent } from '../../../../drivers/test/support/driver-bench.js';
+import { defaultComponent } from '../../../../drivers/programs/test/support/driver-bench.js';
 import { COMPONENT_RULES } from '../../../src/agent/desired/rollout.js';
 
 const component = (

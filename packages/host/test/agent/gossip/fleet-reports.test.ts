@@ -1,4 +1,4 @@
-import type { HostReport } from '@reknit/recovery';
+import type { HostReport } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { FleetReports } from '../../../src/agent/gossip/fleet-reports.js';
 import { healthIn } from '../../../src/agent/gossip/health-message.js';

@@ -1,21 +1,17 @@
+import type { EngineEvent } from '@reknit/engine';
 import {
-  amend,
   chapterOf,
   deriveConditions,
-  type EngineEvent,
   type EngineStatus,
-  enter,
   type HealthCondition,
   type HostEvidence,
-  type Incident,
-  incidentId,
-  type Signal,
   type SubjectReport,
-} from '@reknit/recovery';
+} from '@reknit/health';
+import { amend, enter, type Incident, incidentId, type Signal } from '@reknit/model';
 import { expect, test } from 'vitest';
-import { failing } from '../../../../recovery/test/support/components.js';
-import { detectedIncident } from '../../../../recovery/test/support/incidents.js';
-import { ManualClock } from '../../../../recovery/test/support/manual-clock.js';
+import { failing } from '../../../../recovery/engine/test/support/components.js';
+import { detectedIncident } from '../../../../recovery/engine/test/support/incidents.js';
+import { ManualClock } from '../../../../recovery/engine/test/support/manual-clock.js';
 import { EventLog } from '../../../src/agent/event-log.js';
 import { createAgentMetrics, type MetricsSource } from '../../../src/agent/observe/agent-metrics.js';
 import { fieldsOf, levelOf } from '../../../src/agent/observe/event-line.js';

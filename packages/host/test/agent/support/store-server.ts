@@ -9,7 +9,7 @@ import {
   type StoreClient,
   StoreError,
   type Transaction,
-} from '@reknit/recovery';
+} from '@reknit/model';
 
 interface Call {
   readonly method: 'get' | 'put' | 'putIf' | 'listKeys' | 'transact' | 'grantLease' | 'status' | 'hashKV';

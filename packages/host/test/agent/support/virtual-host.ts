@@ -2,12 +2,15 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createNodePlatform, type ProcessComponent, type ProcessPlatform, ReplicationDrivers } from '@reknit/drivers';
-import type { Engine, Instruments, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import type { Instruments, ProbeAnswer, ProbeSpec } from '@reknit/diagnosis';
+import type { Engine } from '@reknit/engine';
+import type { ProcessComponent } from '@reknit/kinds';
+import { createNodePlatform } from '@reknit/members';
+import { type ProcessPlatform, ReplicationDrivers } from '@reknit/programs';
 import { type ProcessExit, type ProcessIdentity, type Runtime, sleep } from '@reknit/runtime';
 import { createWorld } from '@reknit/runtime/simulated';
 import { expect, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../../recovery/test/support/manual-clock.js';
+import { ManualClock } from '../../../../recovery/engine/test/support/manual-clock.js';
 import { createAgent } from '../../../src/agent/create-agent.js';
 import { parseReknitFile } from '../../../src/components.js';
 

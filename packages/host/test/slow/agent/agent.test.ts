@@ -1,6 +1,6 @@
 // Agents and nodes as real processes: the nodes are fakes that prove who they are, the store is the test's.
 import { rmSync, writeFileSync } from 'node:fs';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { isAlive } from '../../../../../tests/support/reknit-command.js';
 import { scratchDirectory } from '../../../../../tests/support/scratch.js';

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import { fileURLToPath } from 'node:url';
-import type { EngineEvent, Incident } from '@reknit/recovery';
+import type { EngineEvent } from '@reknit/engine';
+import type { Incident } from '@reknit/model';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../../../tests/support/ports.js';
@@ -14,7 +15,7 @@ import type { RunningAgent } from '../../../src/agent/create-agent.js';
 import { runAgent } from '../../../src/agent/run-agent.js';
 import { parseReknitFile } from '../../../src/components.js';
 
-const PROGRAM = fileURLToPath(new URL('../../../../drivers/test/support/fake-component.mjs', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../../../drivers/programs/test/support/fake-component.mjs', import.meta.url));
 const runtime = createNodeRuntime({ log: { log: () => undefined } });
 
 let directory: string;

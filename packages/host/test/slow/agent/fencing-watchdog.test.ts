@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir, uptime } from 'node:os';
 import { join } from 'node:path';
-import { ownerTag } from '@reknit/drivers';
+import { ownerTag } from '@reknit/programs';
 import { MARKER_DESCRIPTOR, type Processes, type ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, describe, expect, it, vi } from 'vitest';

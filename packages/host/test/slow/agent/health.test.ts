@@ -1,6 +1,6 @@
 // From what reknit.yaml declares to what is restarted and what is left alone. All times are virtual.
 import { describe, expect, it } from 'vitest';
-import { isAboutCondition } from '../../../../recovery/src/model/incident.js';
+import { isAboutCondition } from '../../../../recovery/model/src/incident.js';
 import { BAD, GOOD, NEVER, VirtualHost } from '../../agent/support/virtual-host.js';
 
 const http = (more = ''): string => `{ http: "http://127.0.0.1:1/", ${more} }`;

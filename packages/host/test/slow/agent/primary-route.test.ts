@@ -1,13 +1,15 @@
 // The route of an agent, and the proxy and the sentinel that follow it, on real sockets.
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
-import type { PrimaryAddress, ProcessComponent } from '@reknit/drivers';
-import type { Notice, ReadableReplica } from '@reknit/recovery';
+import type { ReadableReplica } from '@reknit/engine';
+import type { Notice } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { PrimaryAddress } from '@reknit/proxy';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../../../tests/support/ports.js';
-import { startProxy } from '../../../../drivers/src/proxy/proxy.js';
-import { startSentinel } from '../../../../drivers/src/proxy/sentinel/sentinel.js';
+import { startProxy } from '../../../../drivers/proxy/src/proxy.js';
+import { startSentinel } from '../../../../drivers/proxy/src/sentinel/sentinel.js';
 import { PrimaryRoutes } from '../../../src/agent/primary-route.js';
 
 const PATIENCE = { timeout: 10_000, interval: 5 };

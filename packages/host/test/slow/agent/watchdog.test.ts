@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Clock, Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterAll, describe, it } from 'vitest';
-import { entryOf, listPids, readProcFile } from '../../../../drivers/src/process/proc-table.js';
+import { entryOf, listPids, readProcFile } from '../../../../drivers/linux/src/processes/proc-table.js';
 import { startWatchdog, takeGroupStop } from '../../../src/agent/watchdog.js';
 
 const runtime = createNodeRuntime({ log: { log: () => undefined } });

@@ -1,6 +1,6 @@
 // A recorded run of the recovery engine as plain data, and the figures that follow from it.
 import type { Said } from '@reknit/base/codes';
-import type { Diagnosis, Hypothesis, Incident, ProbeOutcome } from '@reknit/recovery';
+import type { Diagnosis, Hypothesis, Incident, ProbeOutcome } from '@reknit/model';
 
 /** Each calls the next one. Faults number them from 1. */
 export const SERVICES: readonly string[] = ['web', 'api', 'db'];

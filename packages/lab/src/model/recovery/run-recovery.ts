@@ -1,7 +1,8 @@
 // Runs the production engine over three simulated services, in virtual time. Its journal lies on the simulated disk, and is all that
 // a new agent knows of the one before.
 import type { Said } from '@reknit/base/codes';
-import { createAgentCore, type Engine, type EngineEvent, type Incident, NO_STORE, RequestRefused } from '@reknit/recovery';
+import { createAgentCore, type Engine, type EngineEvent } from '@reknit/engine';
+import { type Incident, NO_STORE, RequestRefused } from '@reknit/model';
 import { createWorld, type Machine, type World } from '@reknit/runtime/simulated';
 import type { Fault, Script } from '../faults.js';
 import { AGENT_RESTART_MS, PROBING, type RecoveryFrame, SERVICES, type ServiceView, serviceOf } from './recovery-view.js';

@@ -1,17 +1,7 @@
 // How one agent reaches the simulated services. Like every driver it decides nothing. Its detectors are the production ones.
-import {
-  type Answer,
-  type Boot,
-  type Check,
-  Detectors,
-  type Driver,
-  type Instruments,
-  type Policy,
-  type Probe,
-  type ProbeAnswer,
-  type ProcessEnd,
-  type Signal,
-} from '@reknit/recovery';
+
+import { Detectors, type Instruments, type ProbeAnswer } from '@reknit/diagnosis';
+import type { Answer, Boot, Check, Driver, Policy, Probe, ProcessEnd, Signal } from '@reknit/model';
 import { type ProcessIdentity, type ProcessState, type Runtime, sleep } from '@reknit/runtime';
 import { PROBING, SERVICES } from './recovery-view.js';
 import { dependencyOf, type Services } from './services.js';

@@ -1,6 +1,6 @@
 // The three services, as processes of a simulated machine. They outlive the agent that has started them.
 import { assert } from '@reknit/base';
-import type { ProbeOutcome } from '@reknit/recovery';
+import type { ProbeOutcome } from '@reknit/model';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
 import { SERVICES, type ServiceState, START_MS } from './recovery-view.js';

@@ -1,6 +1,6 @@
 // The engine's record of one incident, as its four steps side by side.
 import { means, say } from '@reknit/base/codes';
-import type { Hypothesis, Incident, PhaseKind } from '@reknit/recovery';
+import type { Hypothesis, Incident, PhaseKind } from '@reknit/model';
 import type { JSX } from 'preact';
 import { leadingHypotheses, type ServiceView } from '../../model/recovery/recovery-view.js';
 import { useText } from '../text.js';

@@ -1,6 +1,6 @@
 // Tells what happens to the service that the reader has broken. The scene's guide describes only the scripted run.
 import { say } from '@reknit/base/codes';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import type { Fault, FaultKind } from '../../model/faults.js';
 import type { RecoveryFrame, ServiceView } from '../../model/recovery/recovery-view.js';
 import type { RecoveryText } from './text.js';

@@ -1,6 +1,6 @@
 // Everything that the scene on recovery says, apart from its guide.
 import type { Said } from '@reknit/base/codes';
-import type { Check, Finding, PhaseKind, ProbeOutcome } from '@reknit/recovery';
+import type { Check, Finding, PhaseKind, ProbeOutcome } from '@reknit/model';
 import type { ServiceState } from '../../model/recovery/recovery-view.js';
 
 type Label =

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { readJson } from '@reknit/base';
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import {
   type AgentConfig,
   agentConfigPath,
@@ -17,6 +17,7 @@ import {
   rememberNames,
   writeConfigFile,
 } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
 import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 import * as v from 'valibot';
 import { settleHome } from '../checks/copied-directory.js';

@@ -2,6 +2,7 @@
 // when it dies, starts it again. The agent is a process of its own session, so neither Ctrl-C nor the command's end reaches it.
 
 import { resolve } from 'node:path';
+import type { EngineEvent } from '@reknit/engine';
 import {
   type AgentConnection,
   AgentError,
@@ -17,7 +18,6 @@ import {
   watchdogEnvironment,
   watchdogSuccessor,
 } from '@reknit/host/agent';
-import type { EngineEvent } from '@reknit/recovery';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { SMALL_HEAP } from '@reknit/runtime/save-memory';

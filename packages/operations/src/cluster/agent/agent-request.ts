@@ -2,7 +2,7 @@
 
 import { shellWord } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';

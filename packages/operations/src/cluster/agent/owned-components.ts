@@ -1,6 +1,8 @@
 // What commands add for the units and containers of a deployment.
-import { componentCalled, createOwners } from '@reknit/drivers';
+
 import type { AgentConfig } from '@reknit/host/agent';
+import { createOwners } from '@reknit/owners';
+import { componentCalled } from '@reknit/services';
 import { orElse } from '../../common/files.js';
 import { warnings } from '../../common/progress.js';
 import { findCluster } from '../deployment/find-cluster.js';

@@ -2,8 +2,10 @@
 import { accessSync, constants } from 'node:fs';
 import { sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { backupObstacle, instantiate, kindObstacle, launchObstacle, type ProcessComponent } from '@reknit/drivers';
 import type { BackupSettings } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate, launchObstacle } from '@reknit/launch';
+import { backupObstacle, kindObstacle } from '@reknit/programs';
 import { invalidError, reasonOf, systemReason } from '../../common/operation-error.js';
 import type { UnsafeSetting } from './unsafe-declarations.js';
 

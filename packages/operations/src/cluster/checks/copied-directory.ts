@@ -1,11 +1,12 @@
 // Notices a data directory that was copied with its project. The copy has the identities of its original, so it would write into the
-// original's backups and run its jobs. The data of an only instance protect themselves (drivers/src/kinds/backup-histories.ts).
+// original's backups and run its jobs. The data of an only instance protect themselves (databases/backup-histories.ts).
 import { mkdirSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { attempt, readJson } from '@reknit/base';
-import { instantiate, type ProcessComponent } from '@reknit/drivers';
 import { type AgentConfig, agentConfigPath } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { orElse, textOf } from '../../common/files.js';

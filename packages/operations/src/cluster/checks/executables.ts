@@ -1,15 +1,8 @@
 // Looks for each component's executable as the kernel will, so that a missing one is reported before anything starts.
 import { statSync } from 'node:fs';
-import {
-  backupObstacle,
-  envFileEntries,
-  findMissingProgram,
-  instantiate,
-  kindObstacle,
-  launchObstacle,
-  type ProcessComponent,
-  type ProcessInstance,
-} from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
+import { envFileEntries, findMissingProgram, instantiate, launchObstacle, type ProcessInstance } from '@reknit/launch';
+import { backupObstacle, kindObstacle } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { OperationError } from '../../common/operation-error.js';
 import { isFixed } from '../fleet/fleet-host.js';

@@ -1,5 +1,7 @@
 // Warns of regular expressions in a reknit.yaml that may take too long to match.
-import { isLinear, type ProcessComponent } from '@reknit/drivers';
+
+import type { ProcessComponent } from '@reknit/kinds';
+import { isLinear } from '@reknit/linux';
 
 export const expressionWarnings = (components: readonly ProcessComponent[]): readonly string[] =>
   components.flatMap((component) =>

@@ -1,6 +1,9 @@
 // Finds doubtful content in the commands and files that a declaration names. They have always been accepted, so these warnings fail no check.
 import { statSync } from 'node:fs';
-import { containerWarnings, instantiate, outputWarning, type ProcessComponent, readPassword } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
+import { readPassword } from '@reknit/members';
+import { containerWarnings, outputWarning } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { passwordWarnings } from '../../common/password-warnings.js';
 

@@ -1,14 +1,9 @@
 // Checks whether ports are free.
 import { createServer } from 'node:net';
-import {
-  ADDRESS_VARIABLE,
-  describeTakenPort,
-  holderOf,
-  instantiate,
-  listenersOn,
-  listenObstacle,
-  type ProcessComponent,
-} from '@reknit/drivers';
+import { ADDRESS_VARIABLE, type ProcessComponent } from '@reknit/kinds';
+import { instantiate } from '@reknit/launch';
+import { describeTakenPort, holderOf, listenersOn } from '@reknit/linux';
+import { listenObstacle } from '@reknit/proxy';
 import { OperationError } from '../../common/operation-error.js';
 import type { Layout } from '../deployment/layout.js';
 import { isFixed } from '../fleet/fleet-host.js';

@@ -2,17 +2,6 @@
 // Nothing is written or started, and no free port is bound, because a program may be about to take it.
 import { dirname, resolve } from 'node:path';
 import {
-  dockerSocketWarnings,
-  holderOf,
-  instantiate,
-  launchObstacle,
-  listeningPorts,
-  ownerOfProcess,
-  type ProcessComponent,
-  setUpObstacle,
-  socketsHeldBy,
-} from '@reknit/drivers';
-import {
   type AgentConfig,
   AgentError,
   agentConfigPath,
@@ -22,6 +11,10 @@ import {
 } from '@reknit/host/agent';
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
+import type { ProcessComponent } from '@reknit/kinds';
+import { instantiate, launchObstacle } from '@reknit/launch';
+import { holderOf, listeningPorts, socketsHeldBy } from '@reknit/linux';
+import { dockerSocketWarnings, ownerOfProcess, setUpObstacle } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { OperationError } from '../../common/operation-error.js';
 import { agentConfigOf } from '../agent/agent-config.js';

@@ -2,8 +2,9 @@
 // arrive as they were typed. A new or changed component is refused. A deployed one goes on running and is listed, because its data
 // may lie in the folder `~`, and its clients may know no password.
 import { statSync } from 'node:fs';
-import { objectionsTo, type ProcessComponent } from '@reknit/drivers';
 import { type AgentConfig, agentConfigPath } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { objectionsTo } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';

@@ -1,8 +1,10 @@
 // The agent of a fleet hands its primaries over when it is stopped, and a signal is never refused. So whoever is about to send one asks
 // here first.
-import { unreplicatedInFiles } from '@reknit/drivers';
+
+import { addConfirm, describeLoss } from '@reknit/failover';
+import type { HealthCondition } from '@reknit/health';
 import { componentsDirectory } from '@reknit/host/agent';
-import { addConfirm, describeLoss, type HealthCondition } from '@reknit/recovery';
+import { unreplicatedInFiles } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { queryAgent } from '../agent/query-agent.js';

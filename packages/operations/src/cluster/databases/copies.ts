@@ -1,5 +1,5 @@
 // Compares the copies of a database, and decides what becomes of one that is kept.
-import type { Copies, CopyState } from '@reknit/recovery';
+import type { Copies, CopyState } from '@reknit/engine';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { askAgent } from '../agent/agent-request.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';

@@ -1,7 +1,8 @@
 // Backs up and restores a database. Its agent does the work, so that goes on if the caller ends.
 import { resolve } from 'node:path';
+import { type BackupListing, type DatabaseRestore, isHistoryName } from '@reknit/failover';
 import type { AgentConnection, Operation } from '@reknit/host/agent';
-import { type BackupListing, type DatabaseRestore, FRESH_MS, isHistoryName } from '@reknit/recovery';
+import { FRESH_MS } from '@reknit/model';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { askAgent } from '../agent/agent-request.js';

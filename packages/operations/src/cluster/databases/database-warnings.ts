@@ -1,8 +1,9 @@
 // Refuses a command that would lose something of a database by a stop or by a change of primary, or names what it gives up.
 
-import type { ProcessComponent } from '@reknit/drivers';
+import { addConfirm, describeLoss } from '@reknit/failover';
+import type { HealthEvidence, SubjectStatus } from '@reknit/health';
 import type { AgentConnection } from '@reknit/host/agent';
-import { addConfirm, describeLoss, type HealthEvidence, type SubjectStatus } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
 import { OperationError } from '../../common/operation-error.js';
 import { askAgent } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';

@@ -1,9 +1,10 @@
 // Checks a change of one host that takes hosts out of a database. The agent cannot do that: it sees only its own share of the file,
 // and cannot order steps on the other hosts as a rollout of the fleet does.
-import type { ProcessComponent } from '@reknit/drivers';
+
+import { isReporting } from '@reknit/health';
 import type { AgentStatus } from '@reknit/host/agent';
-import { isReporting } from '@reknit/recovery';
-import { whyNoCopyStays } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import { whyNoCopyStays } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { requestChange } from '../agent/agent-request.js';
 import type { Deployment } from '../deployment/deployment.js';

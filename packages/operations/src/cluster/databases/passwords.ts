@@ -1,4 +1,4 @@
-import { describeDiffering } from '@reknit/drivers';
+import { describeDiffering } from '@reknit/databases';
 import { AgentError } from '@reknit/host/agent';
 import type { Differing, PasswordsOrder, PasswordsReport } from '@reknit/host/commands';
 import { OperationError } from '../../common/operation-error.js';

@@ -1,7 +1,8 @@
 // Changes the primary of a database on request.
 
 import { say } from '@reknit/base/codes';
-import type { Switchover, SwitchoverOrder } from '@reknit/recovery';
+import type { Switchover } from '@reknit/engine';
+import type { SwitchoverOrder } from '@reknit/failover';
 import { invalidError } from '../../common/operation-error.js';
 import { askAgent, subjectsNamed } from '../agent/agent-request.js';
 import { declaredAt, siteOf } from '../agent/site.js';

@@ -2,9 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
-import { isFront, type ProcessComponent } from '@reknit/drivers';
 import { type Declaration, isUnderWay } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
+import { isFront } from '@reknit/proxy';
 import * as v from 'valibot';
 import { plural } from '../../common/format.js';
 import { invalidError, OperationError } from '../../common/operation-error.js';

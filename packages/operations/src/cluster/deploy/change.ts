@@ -1,9 +1,9 @@
 // The path of every change: preview it on its hosts, refuse or warn, begin the rollout, and follow that to its end.
 
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import { isGivenUp } from '@reknit/health';
 import type { ApplyAnswer, Rollout } from '@reknit/host/agent';
-import { isGivenUp } from '@reknit/recovery';
-import type { FleetRequest } from '@reknit/recovery/rollout';
+import type { FleetRequest } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { fileWarnings } from '../checks/file-warnings.js';

@@ -1,8 +1,10 @@
 // The hosts that a change is for. Those of a fleet answer through their controller. One host is a fleet of one, and answers by
 // itself, so it needs no quorum.
-import { type ProcessComponent, withReleases } from '@reknit/drivers';
+
 import type { Declaration } from '@reknit/host/agent';
-import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import { withReleases } from '@reknit/programs';
+import type { FleetAnswer, FleetRequest, WantedShare } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { requestChange } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';

@@ -1,7 +1,8 @@
 // A host may have tried a version alone when a revision of the fleet was made. A rollback must not bring that difference back.
-import type { ProcessComponent } from '@reknit/drivers';
+
+import { markOf } from '@reknit/health';
 import { nameOfRelease } from '@reknit/host/agent';
-import { markOf } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
 import type { Share } from './changed-hosts.js';
 
 type State = { readonly shares: readonly Share[] };

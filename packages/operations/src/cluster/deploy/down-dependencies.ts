@@ -1,7 +1,7 @@
 // Tells when a change starts a program although a service that it depends on is down. Its probes may then fail in both directions of
 // the rollout, whatever the change is.
-import { subjectsOf } from '@reknit/drivers';
-import { standingOf } from '@reknit/recovery';
+import { subjectsOf } from '@reknit/config';
+import { standingOf } from '@reknit/health';
 import type { Running } from '../databases/database-warnings.js';
 
 /** @param started the instances that the change starts; a dependency among them gets its own step first */

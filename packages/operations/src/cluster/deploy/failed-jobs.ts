@@ -1,8 +1,10 @@
 // Tells when a program is started although a job that it depends on, such as a migration, has failed. The engine allows that on an
 // operator's order, and once the job has succeeded in any version.
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+
+import { subjectsOf } from '@reknit/config';
+import { isFailedJob, isRunning } from '@reknit/health';
 import type { AgentConnection } from '@reknit/host/agent';
-import { isFailedJob, isRunning } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
 import { askAgent } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { declaredAt, type Site } from '../agent/site.js';

@@ -1,8 +1,8 @@
 // A new version may pass its own probes and still be much worse, or break the programs that call it. The rollout succeeds then, with a warning.
 import { means } from '@reknit/base/codes';
+import { calleesOf, type HealthCondition } from '@reknit/health';
 import type { Rollout } from '@reknit/host/agent';
-import { calleesOf, type HealthCondition } from '@reknit/recovery';
-import { filesChangedBy } from '@reknit/recovery/rollout';
+import { filesChangedBy } from '@reknit/rollout';
 
 type Conditions = readonly HealthCondition[];
 

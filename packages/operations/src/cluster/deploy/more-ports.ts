@@ -1,5 +1,7 @@
 // Finds the ports for more instances than a component was declared with.
-import { isFront, type ProcessComponent } from '@reknit/drivers';
+
+import type { ProcessComponent } from '@reknit/kinds';
+import { isFront } from '@reknit/proxy';
 
 const PORT_MAX = 65_535;
 

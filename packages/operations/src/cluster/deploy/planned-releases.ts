@@ -1,6 +1,7 @@
 // Names the releases that a change deploys, and finds those that were withdrawn before.
-import type { ProcessComponent } from '@reknit/drivers';
+
 import { agentConfigPath, nameOfRelease, readReleases, releasesOf, type Withdrawal, withDeploy } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
 import { dateTime } from '../../common/format.js';
 import { invalidError } from '../../common/operation-error.js';
 import type { Answer, Hosts } from './changed-hosts.js';

@@ -1,6 +1,6 @@
 // A rollback restores programs and settings. It neither ends the backup of a database, nor sends it to an earlier place or key.
 import { frontsOf } from '@reknit/config';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { areSameComponents } from '../start/same-components.js';
 
 type Components = readonly ProcessComponent[];

@@ -1,5 +1,7 @@
 // A rollback restores programs and settings. It does not bring a removed host back, nor take a new one's instances away.
-import { isFront, type ProcessComponent } from '@reknit/drivers';
+
+import type { ProcessComponent } from '@reknit/kinds';
+import { isFront } from '@reknit/proxy';
 
 export const hostsOf = ({ replication, policy }: ProcessComponent): readonly string[] =>
   replication?.peers.map(({ name }) => name) ?? policy.hosts ?? [];

@@ -1,6 +1,6 @@
 // Compares where the link in a component's `cwd` leads on the hosts of a fleet. Only the name of the release counts.
 import { basename } from 'node:path';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { OperationError } from '../../common/operation-error.js';
 
 type Shares = readonly {

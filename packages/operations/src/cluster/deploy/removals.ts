@@ -1,5 +1,7 @@
 // A file or a revision that lacks a database, or all that runs, is more often the wrong one than a decision. So each such name has to be confirmed.
-import { isFront, type ProcessComponent } from '@reknit/drivers';
+
+import type { ProcessComponent } from '@reknit/kinds';
+import { isFront } from '@reknit/proxy';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 
 type Components = readonly ProcessComponent[];

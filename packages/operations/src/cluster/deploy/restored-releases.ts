@@ -1,8 +1,9 @@
 // After a rollback or a failed deploy a component runs from the old target of its link, while its file still names the link.
 import { existsSync, realpathSync } from 'node:fs';
 import { attempt } from '@reknit/base';
-import { type ProcessComponent, withReleases } from '@reknit/drivers';
 import { agentConfigPath, type Release, readReleases, releasesOf } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { withReleases } from '@reknit/programs';
 
 type Components = readonly ProcessComponent[];
 

@@ -1,7 +1,7 @@
 // A revision holds the declaration, and not what env files and `config` files contain. A rollback that passed over a revision which it
 // cannot undo would take back an earlier change that nobody has meant.
 import type { Revision } from '@reknit/host/agent';
-import { filesChangedBy } from '@reknit/recovery/rollout';
+import { filesChangedBy } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
 
 export interface Passing {

@@ -1,6 +1,5 @@
 // Lists the revisions that a host remembers, and goes back to one of them.
 import { say } from '@reknit/base/codes';
-import { type ProcessComponent, withReleases } from '@reknit/drivers';
 import {
   agentConfigPath,
   componentsOfRevision,
@@ -10,7 +9,9 @@ import {
   readReleases,
   releasesOf,
 } from '@reknit/host/agent';
-import { pinned } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import { withReleases } from '@reknit/programs';
+import { pinned } from '@reknit/rollout';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import type { Running } from '../databases/database-warnings.js';
 import { deploymentIn, nearestDirectory } from '../deployment/deployment.js';

@@ -1,6 +1,6 @@
+import type { HealthCondition } from '@reknit/health';
 import { type AgentConnection, failedClosingSteps, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
-import type { HealthCondition } from '@reknit/recovery';
-import type { FleetAnswer, Progress } from '@reknit/recovery/rollout';
+import type { FleetAnswer, Progress } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { follow } from '../agent/follow.js';

@@ -1,9 +1,10 @@
 // Tells where a rollout will protect a service less than its operator may expect.
 
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import type { SubjectStatus } from '@reknit/health';
+import { standingOf } from '@reknit/health';
 import type { Change } from '@reknit/host/agent';
-import type { SubjectStatus } from '@reknit/recovery';
-import { standingOf } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
 
 export function warningsOfRestarts(
   components: readonly ProcessComponent[],

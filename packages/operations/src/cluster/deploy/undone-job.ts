@@ -1,9 +1,10 @@
 // A failed rollout restores the previous declaration of a job, but not what its new version has done. Running the older one after
 // that, a migration for example, is rarely what the operator means, unless it has yet to succeed.
 
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import { standingOf } from '@reknit/health';
 import { agentConfigPath, componentsOfRevision, readHistory } from '@reknit/host/agent';
-import { standingOf } from '@reknit/recovery';
+import type { ProcessComponent } from '@reknit/kinds';
 import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { queryAgent } from '../agent/query-agent.js';

@@ -2,8 +2,9 @@
 import { statSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join, resolve } from 'node:path';
-import { findRunningInstances, type RunningInstance, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/host/agent';
+import { findRunningInstances, type RunningInstance } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { textOf } from '../../common/files.js';
 import { readAgentConfig } from '../agent/agent-config.js';

@@ -1,7 +1,7 @@
 // Finds out from the members' logs why a start failed, for the time in which no agent can say it.
 
-import { readRefusal } from '@reknit/drivers';
 import { ownRemoval } from '@reknit/host/agent';
+import { readRefusal } from '@reknit/members';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { readAgentConfig } from '../agent/agent-config.js';
 

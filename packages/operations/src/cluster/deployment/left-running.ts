@@ -1,8 +1,8 @@
 // Finds what still runs for a data directory whose agent cannot be asked. It writes nothing.
 import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { childrenOf } from '@reknit/drivers';
 import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/host/agent';
+import { childrenOf } from '@reknit/linux';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { orElse, textOf } from '../../common/files.js';
 import { OperationError } from '../../common/operation-error.js';

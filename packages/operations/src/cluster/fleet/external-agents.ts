@@ -2,8 +2,8 @@
 // that itself and writes the level of their records.
 import { FIRST_RELEASED_LEVEL, utf8Decode } from '@reknit/base';
 import type { ClusterConfiguration } from '@reknit/client';
-import { levelIn } from '@reknit/drivers';
-import { agentKey, LEVEL_KEY } from '@reknit/recovery';
+import { levelIn } from '@reknit/members';
+import { agentKey, LEVEL_KEY } from '@reknit/model';
 import type { FoundCluster } from '../deployment/find-cluster.js';
 import { askEtcd, etcdFailure, existingEtcdOf } from '../store/existing-etcd.js';
 

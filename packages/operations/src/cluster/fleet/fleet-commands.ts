@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { means, say } from '@reknit/base/codes';
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import { isStoppedPrimary } from '@reknit/failover';
 import { type AgentConfig, AgentError, addressesIn, hostsIn, type Peer, peerAt, type Rollout } from '@reknit/host/agent';
-import { isStoppedPrimary } from '@reknit/recovery';
-import { pauseOf } from '@reknit/recovery/rollout';
+import { pauseOf } from '@reknit/rollout';
 import { hasCode, invalidError, OperationError, systemReason } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';
 import { readAgentConfig } from '../agent/agent-config.js';

@@ -2,10 +2,12 @@
 
 import { hostname } from 'node:os';
 import { ownValue } from '@reknit/base';
-import { frontComponentsOf, type ProcessComponent, upstreamsComponentOf } from '@reknit/drivers';
 import { addressIn, type GossipConfig, possibleClientUrls, type RememberedNames, sparesAmong } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
-import { numberOf } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import { upstreamsComponentOf } from '@reknit/programs';
+import { frontComponentsOf } from '@reknit/proxy';
+import { numberOf } from '@reknit/rollout';
 import { invalidError } from '../../common/operation-error.js';
 import { type HostAddress, isPerHost, isSpread, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from '../deployment/layout.js';
 

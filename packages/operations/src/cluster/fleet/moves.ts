@@ -1,8 +1,8 @@
 // Drains, undrains and rebalances the hosts of a fleet. The agents do the work, and these functions only ask for it and watch.
 import { messageOf } from '@reknit/base';
 import { say } from '@reknit/base/codes';
+import type { MoveStep, MovesReport } from '@reknit/fleet';
 import type { AgentConnection } from '@reknit/host/agent';
-import type { MoveStep, MovesReport } from '@reknit/recovery';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { sleep, uptimeMs } from '../../common/sleep.js';
 import { readAgentConfig } from '../agent/agent-config.js';

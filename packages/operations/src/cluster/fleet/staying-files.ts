@@ -1,6 +1,8 @@
 // Keeps a change of the declaration from parting a program from the files that it keeps on its host.
-import type { ProcessComponent } from '@reknit/drivers';
-import { type HostEvidence, type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/recovery';
+
+import type { HostEvidence } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
+import { type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/model';
 import { OperationError } from '../../common/operation-error.js';
 import { requestChange } from '../agent/agent-request.js';
 import type { Deployment } from '../deployment/deployment.js';

@@ -1,8 +1,8 @@
 // Stops a whole fleet, and moves nothing. Every host is checked first. The programs of all hosts then stop in the order of their
 // dependencies while the store still serves, and the members and agents stop last.
 import { messageOf } from '@reknit/base';
+import type { MoveStep } from '@reknit/fleet';
 import type { AgentConnection } from '@reknit/host/agent';
-import type { MoveStep } from '@reknit/recovery';
 import { OperationError, unreachableError } from '../../common/operation-error.js';
 import { ONLY_NEW_EVENTS } from '../agent/agent-launcher.js';
 import { follow } from '../agent/follow.js';

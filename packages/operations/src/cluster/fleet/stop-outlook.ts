@@ -1,6 +1,8 @@
 // Gathers what `outagesAfterStop` needs to say what the stop of one host of a fleet would end.
-import { readShardLayout } from '@reknit/drivers';
-import { type Outage, outagesAfterStop, type PlacedShard, shardsIn } from '@reknit/recovery';
+
+import { type Outage, outagesAfterStop } from '@reknit/health';
+import { readShardLayout } from '@reknit/members';
+import { type PlacedShard, shardsIn } from '@reknit/model';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { clusterIn, type FoundCluster } from '../deployment/find-cluster.js';
 import { readStatus } from '../status/status.js';

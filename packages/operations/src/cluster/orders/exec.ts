@@ -1,8 +1,10 @@
 // Finds the environment, the directory and the user with which a command runs beside a component.
 import { existsSync } from 'node:fs';
 import { messageOf } from '@reknit/base';
-import { type CommandBeside, logInBeside, type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
 import { componentsDirectory, inheritanceIn } from '@reknit/host/agent';
+import type { ProcessComponent } from '@reknit/kinds';
+import { type CommandBeside, logInBeside } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import { readAgentProcess, requireOwner } from '../agent/agent-process.js';

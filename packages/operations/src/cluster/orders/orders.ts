@@ -1,9 +1,11 @@
 // Gives the agent an order or an approval, and follows its goal.
 
 import { means } from '@reknit/base/codes';
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import type { EngineEvent } from '@reknit/engine';
+import { isRunning, standingOf } from '@reknit/health';
 import { type AgentConnection, checkCertificates, type OrderAction, orderGoal } from '@reknit/host/agent';
-import { type EngineEvent, type Incident, isClosed, isRunning, standingOf } from '@reknit/recovery';
+import { type Incident, isClosed } from '@reknit/model';
 import * as v from 'valibot';
 import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';

@@ -1,6 +1,9 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
+
+import { isStoppedPrimary } from '@reknit/failover';
+import { standingOf } from '@reknit/health';
 import { type AgentStatus, isChanging, newGoal } from '@reknit/host/agent';
-import { describeRootCause, isStoppedPrimary, standingOf } from '@reknit/recovery';
+import { describeRootCause } from '@reknit/model';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { askAgent, instancesNamed } from '../agent/agent-request.js';
 import { followGoal } from '../agent/follow-goal.js';

@@ -1,6 +1,8 @@
 // Tells systemd that a stop has begun, and how long it may take.
+
+import { ENGINE_DEFAULTS } from '@reknit/engine';
+import { HANDOVER_WITHIN_MS } from '@reknit/fleet';
 import type { Systemd } from '@reknit/host/systemd';
-import { ENGINE_DEFAULTS, HANDOVER_WITHIN_MS } from '@reknit/recovery';
 import { configuredComponents, readAgentConfig } from '../agent/agent-config.js';
 
 /** This covers the members, and the replacement of an agent that hangs during the stop. */

@@ -2,7 +2,7 @@
 // node that founds would wait for ever for a cluster of other members.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TlsFiles } from '@reknit/drivers';
+import type { TlsFiles } from '@reknit/members';
 import { clientUrl, isPerHost, type Layout, nodeDirectory } from '../deployment/layout.js';
 import type { FleetHost } from '../fleet/fleet-host.js';
 import { connectTo } from '../store/connections.js';

@@ -1,5 +1,5 @@
 // Judges the file of a start for unsafe settings. `config check` does the same.
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { readAgentConfig } from '../agent/agent-config.js';
 import { unusableNewBackups } from '../checks/check-backup.js';
 import { type Judged, judgeDeclaration } from '../checks/unsafe-declarations.js';

@@ -1,7 +1,7 @@
 // Finds out, before an agent is started, which nodes of a layout run already, and whether the others have their ports.
 import { readFileSync } from 'node:fs';
-import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval } from '@reknit/drivers';
 import { followSecretFile } from '@reknit/host/agent';
+import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval } from '@reknit/members';
 import type { Runtime } from '@reknit/runtime';
 import { sleep } from '../../common/sleep.js';
 import { type AgentSettings, readAgentConfig, specOf } from '../agent/agent-config.js';

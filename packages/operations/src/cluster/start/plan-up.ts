@@ -1,7 +1,7 @@
 // Plans the nodes and components that a file and options give on this machine.
 import { resolve } from 'node:path';
-import type { ProcessComponent } from '@reknit/drivers';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
 import { invalidError } from '../../common/operation-error.js';
 import { GROW } from '../deploy/fixed-settings.js';
 import { DATA_DEFAULT } from '../deployment/deployment.js';

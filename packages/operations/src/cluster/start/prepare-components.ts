@@ -1,7 +1,11 @@
 // What `up` and `run` do about components before they start an agent: they stop instances that are no longer declared, and say which
 // components cannot start. A component that cannot start is an error only if nothing else could run.
-import { isFront, type ProcessComponent, type RunningInstance, subjectsOf } from '@reknit/drivers';
-import { stopDependantsFirst } from '@reknit/recovery';
+
+import { subjectsOf } from '@reknit/config';
+import { stopDependantsFirst } from '@reknit/engine';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { RunningInstance } from '@reknit/programs';
+import { isFront } from '@reknit/proxy';
 import type { Runtime } from '@reknit/runtime';
 import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';

@@ -2,7 +2,8 @@
 // would look as if the second one ran.
 import { join } from 'node:path';
 import { shellWord } from '@reknit/base';
-import { fillIn, type ProcessComponent } from '@reknit/drivers';
+import { fillIn } from '@reknit/config';
+import type { ProcessComponent } from '@reknit/kinds';
 import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { invalidError } from '../../common/operation-error.js';

@@ -1,7 +1,7 @@
 // Whether a running agent was configured from the same declaration. Its configuration has the defaults filled in, and those of
 // version 0.1 differ: a time-out of 500 ms, three failures in a row, and no limit for slow answers.
 import { isDeepStrictEqual } from 'node:util';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 
 const TIMEOUT_MS = { old: 500, current: 5000 };
 

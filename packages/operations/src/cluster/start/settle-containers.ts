@@ -1,6 +1,7 @@
 // Leaves Docker in order after a stop of everything, and says what stays there.
-import { aroundStopOfAll } from '@reknit/drivers/containers';
+
 import { componentsDirectory } from '@reknit/host/agent';
+import { aroundStopOfAll } from '@reknit/programs/containers';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../agent/agent-config.js';

@@ -1,7 +1,7 @@
 // Words the failures of a start.
 import { attempt } from '@reknit/base';
 import { describeWait, type Goal, type Part } from '@reknit/host/agent';
-import { describeRootCause } from '@reknit/recovery';
+import { describeRootCause } from '@reknit/model';
 import { OperationError } from '../../common/operation-error.js';
 import { readLayout } from '../deployment/layout.js';
 

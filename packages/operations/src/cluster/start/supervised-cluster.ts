@@ -3,7 +3,10 @@
 import { resolve } from 'node:path';
 import { nextBackOffMs, shellWord } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { subjectsOf } from '@reknit/drivers';
+import { subjectsOf } from '@reknit/config';
+import type { EngineEvent } from '@reknit/engine';
+import type { MoveStep } from '@reknit/fleet';
+import { isGivenUp } from '@reknit/health';
 import {
   type AgentConnection,
   AgentError,
@@ -16,7 +19,7 @@ import {
   readLastKnown,
   unmarkStopping,
 } from '@reknit/host/agent';
-import { type EngineEvent, type Incident, isGivenUp, type MoveStep } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { formatTimeLeft } from '../../common/format.js';

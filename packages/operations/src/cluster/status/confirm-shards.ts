@@ -1,4 +1,4 @@
-import type { ShardsReport } from '@reknit/recovery';
+import type { ShardsReport } from '@reknit/health';
 
 /**
  * A member that is just back from a cut misses the shards of others. If one that it misses has a leader, that one is asked too.

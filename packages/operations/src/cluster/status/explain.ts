@@ -1,6 +1,7 @@
 // Asks the agent for its decisions, or reads its records if it does not answer.
+
+import { EXAMINATION_MS_MAX, type Why } from '@reknit/engine';
 import { readLastKnown } from '@reknit/host/agent';
-import { EXAMINATION_MS_MAX, type Why } from '@reknit/recovery';
 import { subjectsNamed } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';

@@ -4,7 +4,7 @@ import { concatBytes, utf8Decode, utf8Encode } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import type { Client } from '@reknit/client';
 import { findIncident as findAmong, readLastKnown } from '@reknit/host/agent';
-import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/recovery';
+import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/model';
 import { OperationError, unreachableError } from '../../common/operation-error.js';
 import { queryAgent } from '../agent/query-agent.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';

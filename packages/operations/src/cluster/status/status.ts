@@ -1,7 +1,6 @@
 // Asks the members and the agent of a cluster, and derives its conditions.
 import { means } from '@reknit/base/codes';
 import type { ClusterConfiguration, PlanUnderWay } from '@reknit/client';
-import type { AgentStatus } from '@reknit/host/agent';
 import {
   deriveConditions,
   type Health,
@@ -10,7 +9,8 @@ import {
   localEvidence,
   type MemberAnswers,
   type ShardsReport,
-} from '@reknit/recovery';
+} from '@reknit/health';
+import type { AgentStatus } from '@reknit/host/agent';
 import { unreachableError } from '../../common/operation-error.js';
 import { withOwnDelay } from '../../common/own-delay.js';
 import { givenPlatform } from '../../common/platform.js';

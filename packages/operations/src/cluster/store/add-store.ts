@@ -1,10 +1,10 @@
 // Adds a private store or a cluster to a single machine while its programs keep running. An agent reads its nodes only at its start,
 // so it is replaced. The layout is written first and marked, so that the same `apply` finishes what an interrupted one has left.
 
-import { storageFlagsOf } from '@reknit/config';
-import { type ProcessComponent, subjectsOf } from '@reknit/drivers';
+import { storageFlagsOf, subjectsOf } from '@reknit/config';
 import { newGoal } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
+import type { ProcessComponent } from '@reknit/kinds';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { poll } from '../../common/sleep.js';
 import { isOfThisPath, mainOf, replaceRunningAgent, requireQuiet, requireReplaceable } from '../../upgrade/replace-agent.js';

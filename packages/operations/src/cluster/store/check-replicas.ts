@@ -1,6 +1,6 @@
 // Compares the members' hashes at one revision, in both keyspaces and in each shard. Then each member reads and checks all that it has stored.
-import { createEtcdStoreClient } from '@reknit/drivers';
-import { compareReplicas, type ReplicaComparison } from '@reknit/recovery';
+import { createEtcdStoreClient } from '@reknit/members';
+import { compareReplicas, type ReplicaComparison } from '@reknit/repair';
 import { createNodeClock } from '@reknit/runtime/node';
 import { invalidError } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';

@@ -3,6 +3,7 @@
 
 import { attempt, type ClusterSecret } from '@reknit/base';
 import { type Client, type ClientOptions, createClient, optionsFromEnvironment } from '@reknit/client';
+import { AgentError, followSecretFile, judgeCertificateFiles, openClusterTls, readSecret } from '@reknit/host/agent';
 import {
   type ClusterTls,
   createNodePlatform,
@@ -10,8 +11,7 @@ import {
   type NodePlatform,
   provingPlatform,
   type TlsFiles,
-} from '@reknit/drivers';
-import { AgentError, followSecretFile, judgeCertificateFiles, openClusterTls, readSecret } from '@reknit/host/agent';
+} from '@reknit/members';
 import { TlsError } from '@reknit/runtime/node';
 import { invalidError } from '../../common/operation-error.js';
 import { givenPlatform, transportOption } from '../../common/platform.js';

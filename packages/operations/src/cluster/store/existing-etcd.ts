@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { saidBy } from '@reknit/base/codes';
 import type { Client } from '@reknit/client';
-import { connectToEtcd, type ExistingEtcd, explainRefusal } from '@reknit/drivers';
 import type { AgentConfig } from '@reknit/host/agent';
-import { agentKey } from '@reknit/recovery';
+import { connectToEtcd, type ExistingEtcd, explainRefusal } from '@reknit/members';
+import { agentKey } from '@reknit/model';
 import { invalidError, reasonOf } from '../../common/operation-error.js';
 import { transportOption } from '../../common/platform.js';
 import { etcdIn, readAgentConfig } from '../agent/agent-config.js';

@@ -2,7 +2,7 @@
 // with a database and without `cluster:` gets a *private* one: a single member on ports that nobody has to know.
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import type { ProcessComponent } from '@reknit/drivers';
+import type { ProcessComponent } from '@reknit/kinds';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { isListenedOn } from '../checks/ports.js';
 import {

@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { type ClusterSecret, derivedSecret, type Millis } from '@reknit/base';
 import type { Client, ClusterConfiguration, ConfiguredMember } from '@reknit/client';
-import { UnsafeRecovery } from '@reknit/drivers';
 import { lastResortOf, readSecret } from '@reknit/host/agent';
+import { UnsafeRecovery } from '@reknit/members';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { invalidError, OperationError, reasonOf } from '../../common/operation-error.js';
 import { environment } from '../../common/platform.js';

@@ -1,14 +1,9 @@
 // Asks a cluster about its sharded keyspaces, for `status`, `check` and an upgrade.
 import type { Client } from '@reknit/client';
-import { createShardedStore, parseVitals, readShardLayout } from '@reknit/drivers';
-import {
-  compareShards,
-  lacksMajority,
-  type ReplicaComparison,
-  reportOfLayout,
-  type ShardsReport,
-  shardsIn,
-} from '@reknit/recovery';
+import { reportOfLayout, type ShardsReport } from '@reknit/health';
+import { createShardedStore, parseVitals, readShardLayout } from '@reknit/members';
+import { lacksMajority, shardsIn } from '@reknit/model';
+import { compareShards, type ReplicaComparison } from '@reknit/repair';
 import { createNodeClock } from '@reknit/runtime/node';
 import { reasonOf } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';

@@ -2,7 +2,7 @@
 // real processes.
 import type { Millis } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import type { FaultName } from '@reknit/recovery';
+import type { FaultName } from '@reknit/model';
 import type { Prng, World } from '@reknit/runtime/simulated';
 import type { Expectation } from '../../checkers/incident-outcome.js';
 import type { SampleServices } from '../sample-services/sample-services.js';

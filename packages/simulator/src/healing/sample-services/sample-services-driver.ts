@@ -1,8 +1,10 @@
 // This file gives one agent process the production driver for the sample services. Its starts and signals are effects at which
 // the agent may die, and they are recorded for the checks.
 import type { Millis } from '@reknit/base';
-import { LAUNCH_VARIABLE, ProcessDriver, type ProcessGroups, type ProcessPlatform } from '@reknit/drivers';
-import { Detectors, type Driver, type Instruments, type ProbeOutcome, type ProbeSpec } from '@reknit/recovery';
+import { Detectors, type Instruments, type ProbeSpec } from '@reknit/diagnosis';
+import { LAUNCH_VARIABLE, type ProcessGroups } from '@reknit/linux';
+import type { Driver, ProbeOutcome } from '@reknit/model';
+import { ProcessDriver, type ProcessPlatform } from '@reknit/programs';
 import type { Processes, ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { ActionLog, AgentAction } from '../action-log.js';
 import { type AgentContext, latency } from '../agent-context.js';

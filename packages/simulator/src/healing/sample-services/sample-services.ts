@@ -1,8 +1,11 @@
 // Two sample services run beside the members, so that a run can inject faults into declared components as drills do: a database,
 // and a front end that needs it. Their processes outlive the agent that started them.
 import type { Millis } from '@reknit/base';
-import { LOG_DEFAULTS, type MarkedProcess, type ProcessComponent } from '@reknit/drivers';
-import type { ProbeOutcome, ProbeSpec, ProbeTiming } from '@reknit/recovery';
+import { LOG_DEFAULTS } from '@reknit/config';
+import type { ProbeSpec, ProbeTiming } from '@reknit/diagnosis';
+import type { ProcessComponent } from '@reknit/kinds';
+import type { MarkedProcess } from '@reknit/linux';
+import type { ProbeOutcome } from '@reknit/model';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Machine, SimulatedProcess, World } from '@reknit/runtime/simulated';
 

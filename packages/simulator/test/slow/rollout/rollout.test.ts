@@ -1,7 +1,7 @@
 // Whole rollouts in virtual time. `UPDATE_GOLDEN=1` rewrites the transcripts in golden/: `>` marks an input, and its effects follow.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Effect, Input, RolloutOptions } from '@reknit/recovery/rollout';
+import type { Effect, Input, RolloutOptions } from '@reknit/rollout';
 import { describe, expect, it } from 'vitest';
 import { job, program } from '../../../src/rollout/programs.js';
 import { type RolloutRun, runRollout } from '../../../src/rollout/run-rollout.js';

@@ -1,6 +1,6 @@
 // The settings under `rollout:`, in virtual time.
-import type { ProcessComponent } from '@reknit/drivers';
-import { drainedSubjects } from '@reknit/recovery/rollout';
+import type { ProcessComponent } from '@reknit/kinds';
+import { drainedSubjects } from '@reknit/rollout';
 import { describe, expect, it } from 'vitest';
 import { program } from '../../../src/rollout/programs.js';
 import { type RolloutRun, runRollout } from '../../../src/rollout/run-rollout.js';

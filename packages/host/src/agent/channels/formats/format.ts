@@ -1,6 +1,6 @@
 // A format is what one service expects of a webhook's request, and how it answers. Formats do no I/O and read no clock.
 import { type Millis, parseJson } from '@reknit/base';
-import type { HumanPage } from '@reknit/recovery';
+import type { HumanPage } from '@reknit/model';
 
 export type Page = HumanPage & { readonly test?: boolean };
 

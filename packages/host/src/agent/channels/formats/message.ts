@@ -1,5 +1,5 @@
 // Writes a page as plain text for people. Any part of it may quote a log, and so whatever a stranger has made a program print.
-import { accountRows } from '@reknit/recovery/account';
+import { accountRows } from '@reknit/health';
 import { type Page, severityOf } from './format.js';
 
 /** More would leave each line too little room in the shortest format. The base facts come on top. */

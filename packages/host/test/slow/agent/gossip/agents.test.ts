@@ -1,12 +1,13 @@
 // Three real agents on the loopback, each with a machine's name of its own and one node in its care.
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NO_STORE, type Why } from '@reknit/recovery';
+import type { Why } from '@reknit/engine';
+import { NO_STORE } from '@reknit/model';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePorts } from '../../../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../../../tests/support/scratch.js';
-import { fakeNode, NODE_SECRET } from '../../../../../drivers/test/support/fake-node.js';
+import { fakeNode, NODE_SECRET } from '../../../../../drivers/members/test/support/fake-node.js';
 import { parseAgentConfig } from '../../../../src/agent/agent-config.js';
 import type { AgentConnection } from '../../../../src/agent/agent-connection.js';
 import { connectAgent } from '../../../../src/agent/connect-agent.js';

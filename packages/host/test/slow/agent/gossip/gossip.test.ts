@@ -1,5 +1,5 @@
 // Agents of several machines over a simulated network, in virtual time. What they see of subjects is told by the test.
-import type { Instruments, ProbeAnswer, ProbeSpec } from '@reknit/recovery';
+import type { Instruments, ProbeAnswer, ProbeSpec } from '@reknit/diagnosis';
 import { createWorld, type World } from '@reknit/runtime/simulated';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { describeIsolation, describeVotes } from '../../../../src/agent/gossip/describe-votes.js';

@@ -1,6 +1,6 @@
 // A real incident of an agent in a process of its own, as a collector of OpenTelemetry receives it.
 import http from 'node:http';
-import type { Incident } from '@reknit/recovery';
+import type { Incident } from '@reknit/model';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../../../../tests/support/scratch.js';
 import { bundleAgent, Machine } from '../../../agent/support/machine.js';

@@ -1,0 +1,55 @@
+// The addresses by which the instances of a fleet find each other.
+import { createHash } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { attempt } from '@reknit/base';
+import { canonicalAddress, hostOf, onMachine, portOf } from '@reknit/diagnosis/causes';
+import { machineBoot, REMOTE, readLink, readText, within } from '@reknit/linux';
+import type { Descriptor } from './descriptors.js';
+
+/** Each address of a listener travels in every report of its host. */
+const INTERFACES_MAX = 4;
+const LOOKUPS_MAX = 4;
+const LOOKUP_MS = 500;
+
+let machine: string | undefined;
+
+/** Agents that share a loopback interface have the same. */
+export const machineId = (): string =>
+  (machine ??= createHash('sha256')
+    .update(machineBoot() + readLink('/proc/self/ns/net'))
+    .digest('hex')
+    .slice(0, 6));
+
+export const isWildcard = (address: string): boolean => ['0.0.0.0', '::'].includes(hostOf(address));
+
+/** Returns the addresses at which a listener is reached. */
+export function reachedAt(listener: string): readonly string[] {
+  if (!isWildcard(listener)) return [onMachine(listener, machineId())];
+  const hosts = Object.values(attempt(networkInterfaces) ?? {})
+    .flatMap((each) => each ?? [])
+    .filter(({ address }) => !/^(?:127\.|::1$|fe80:)/.test(address))
+    .map(({ address, family }) => (family === 'IPv6' ? `[${address}]` : address));
+  return ['*', ...hosts.slice(0, INTERFACES_MAX)].map((host) => onMachine(`${host}:${portOf(listener)}`, machineId()));
+}
+
+export function unixListenersOf(descriptors: readonly Descriptor[]): readonly string[] {
+  const held = new Set(descriptors.map(({ target }) => target));
+  const listeners = readText('/proc/self/net/unix').matchAll(/ 00010000 \w+ \w+ +(\d+) (\/\S+)$/gm);
+  return [...listeners].flatMap(([, inode, path]) => (held.has(`socket:[${inode}]`) ? path! : []));
+}
+
+/** @param declared must not come from a log */
+export async function resolveNames(declared: readonly string[]): Promise<Readonly<Record<string, string>>> {
+  const named = declared.filter((address) => !address.startsWith('/') && !isIP(hostOf(address))).slice(0, LOOKUPS_MAX);
+  const pairs = named.map(async (address) => {
+    const found = await within(
+      LOOKUP_MS,
+      REMOTE.run(hostOf(address), () => lookup(hostOf(address))),
+    );
+    if (found === undefined) return [];
+    return [[address, canonicalAddress(`${found.family === 6 ? `[${found.address}]` : found.address}:${portOf(address)}`)]];
+  });
+  return Object.fromEntries((await Promise.all(pairs)).flat());
+}

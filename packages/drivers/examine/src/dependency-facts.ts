@@ -1,0 +1,130 @@
+// Collects what this agent knows of the components that an instance depends on or calls.
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Millis } from '@reknit/base';
+import { CURRENT_MS, type DatabaseActivity, type DependencyFacts, isNearLimit } from '@reknit/diagnosis/causes';
+import { probedPort, within } from '@reknit/linux';
+import { isFront } from '@reknit/proxy';
+import { learntAddressesOf } from './container-addresses.js';
+import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
+import type { ExaminedInstance } from './examined-instance.js';
+import type { Recorder } from './recorder.js';
+import type { SubjectView } from './subject-view.js';
+
+const DATABASE_MS_MAX: Millis = 1500;
+/** Each failing instance reads the descriptors of the others, so the cost grows with the square of their number. */
+const SIBLINGS_MAX = 16;
+
+export interface Neighbour {
+  readonly view: SubjectView;
+  /** This is undefined if it has never run under this agent. */
+  readonly recorder: Recorder | undefined;
+  readonly activity: (() => Promise<DatabaseActivity> | undefined) | undefined;
+}
+
+export interface Calls {
+  readonly from: SubjectView;
+  /** The addresses that it was seen connected to, or that its errors mention. */
+  readonly addresses: readonly string[];
+  readonly outgoing: readonly TcpSocket[];
+  readonly failing: readonly string[];
+}
+
+/** @param caller the view of the instance that would use them */
+export function addressesOf(neighbour: Neighbour, caller: SubjectView): readonly string[] {
+  const { instance, component } = neighbour.view.managed;
+  const { peers = [], proxyPort } = component.replication ?? {};
+  const ports = [instance.port, probedPort(instance.detect), proxyPort, component.proxy?.port].filter(
+    (port) => port !== undefined,
+  );
+  const hosts = ['127.0.0.1', ...peers.map(({ address }) => address)];
+  const declared = hosts.flatMap((host) => ports.map((port) => `${host}:${port}`));
+  return [...new Set([...declared, ...learntAddressesOf(neighbour, caller.owned?.network)])];
+}
+
+/** Adds what the other instances of its program hold of a database that has no connections left. */
+export async function withSiblings(
+  dependency: DependencyFacts,
+  own: ExaminedInstance,
+  all: readonly Neighbour[],
+  sockets: readonly TcpSocket[],
+): Promise<DependencyFacts> {
+  if (dependency.relation === 'self' || !isNearLimit(dependency.database?.connections)) return dependency;
+  const toDatabase = sockets.filter(({ remote }) => dependency.addresses.includes(remote));
+  const siblings = all.filter(({ view: { managed } }) => managed !== own && managed.component.name === own.component.name);
+  const siblingConnections: number[] = [];
+  for (const { view } of siblings.slice(0, SIBLINGS_MAX)) {
+    siblingConnections.push(ownSockets(toDatabase, descriptorsOf(view.pids())).outgoing.length);
+    await nextTurn();
+  }
+  return { ...dependency, siblingConnections };
+}
+
+export function collectDependencies(
+  own: ExaminedInstance,
+  all: readonly Neighbour[],
+  calls: Calls,
+  stamp: () => number,
+): Promise<readonly DependencyFacts[]> {
+  const { name: ownName, policy, replication } = own.changes.component;
+  const called = all
+    .filter((each) => addressesOf(each, calls.from).some((address) => calls.addresses.includes(address)))
+    .map(({ view }) => view.managed)
+    .filter(
+      ({ component, instance }) =>
+        component.name !== ownName && !isFront(component) && !policy.dependsOn.includes(instance.subject),
+    );
+  const relations = new Map<string, DependencyFacts['relation']>([
+    ...called.map(({ component }) => [component.name, 'called'] as const),
+    ...policy.dependsOn.map((name) => [name, 'declared'] as const),
+    ...(replication === undefined ? [] : [[own.instance.subject, 'self'] as const]),
+  ]);
+  const facts = [...relations].flatMap(([name, relation]) => {
+    const instances = all.filter(({ view: { managed } }) => managed.component.name === name || managed.instance.subject === name);
+    return instances.some(({ view }) => view.managed.component.policy.oneShot)
+      ? []
+      : [describe({ name, relation }, instances, calls, stamp)];
+  });
+  return Promise.all(facts);
+}
+
+async function describe(
+  named: Pick<DependencyFacts, 'name' | 'relation'>,
+  instances: readonly Neighbour[],
+  calls: Calls,
+  stamp: () => number,
+): Promise<DependencyFacts> {
+  const addresses = instances.flatMap((each) => addressesOf(each, calls.from));
+  const running = instances.filter(({ view }) => view.pids().length > 0);
+  const serving = running.flatMap(({ view, recorder }) => {
+    const probe = recorder?.checkProbes(view, true);
+    if (probe === undefined) return recorder?.run.well === undefined ? [] : [{ probeMs: 0 }];
+    const probeMs = Math.max(probe.tookMs, stamp() - (probe.pendingSince ?? stamp()));
+    return probe.answer.outcome === 'good' ? [{ probeMs, usualProbeMs: recorder?.usualProbeMs }] : [];
+  });
+  // Instances on other hosts may serve, and only the engine knows of them.
+  const isAllHere =
+    instances.length > 0 && instances.every(({ view }) => (view.managed.component.policy.hosts ?? []).length === 0);
+  const failure = running.length > 0 ? 'failing' : 'down';
+  const databases = await Promise.all(running.map((each) => askDatabase(each, stamp)));
+  return {
+    ...named,
+    addresses,
+    state: serving.length > 0 ? 'up' : isAllHere || calls.failing.includes(named.name) ? failure : 'unknown',
+    ...serving.sort((a, b) => a.probeMs - b.probeMs)[0],
+    errors: databases.flatMap((each) => each?.errors ?? []),
+    // The instance with the most clients is the one in use.
+    database: databases.flatMap((each) => each?.activity ?? []).sort((a, b) => b.connections.used - a.connections.used)[0],
+    clientPorts: calls.outgoing.filter(({ remote }) => addresses.includes(remote)).map(({ localPort }) => localPort),
+  };
+}
+
+async function askDatabase(
+  { view, recorder, activity: ask }: Neighbour,
+  stamp: () => number,
+): Promise<{ readonly activity: DatabaseActivity; readonly errors: readonly string[] } | undefined> {
+  const asking = ask?.();
+  const activity = asking && (await within(DATABASE_MS_MAX, asking));
+  if (activity === undefined) return undefined;
+  await recorder?.logs.read(view, stamp, 'sample');
+  return { activity, errors: recorder?.logs.errors.headlinesSince(stamp() - CURRENT_MS) ?? [] };
+}

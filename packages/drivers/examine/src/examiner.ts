@@ -1,0 +1,348 @@
+// The process driver's ability to find root causes: it samples all instances on one timer, and examines one on request.
+
+import { createHash } from 'node:crypto';
+import { appendFileSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { attempt, createRedactor, type KnownSecret, type Millis, messageOf } from '@reknit/base';
+import { type Instruments, steadyStamp } from '@reknit/diagnosis';
+import {
+  baseFactsOf,
+  type CauseFacts,
+  type DatabaseActivity,
+  findRootCause,
+  isNearLimit,
+  type OutgoingConnection,
+  onMachine,
+  outlookOf,
+  presentable,
+  presentableFact,
+  presentableLine,
+  ruledOutIn,
+  stillHolds,
+} from '@reknit/diagnosis/causes';
+import type { ProcessInstance, Secrets } from '@reknit/launch';
+import { isLiving, type Mount, machineBoot, readMounts, readText } from '@reknit/linux';
+import type { Examination, ExaminationRequest, Measures, OpenFiles, RootCause, SubjectNotice, Traffic } from '@reknit/model';
+import { containerClientIn } from '@reknit/owners';
+import { componentBehind } from '@reknit/proxy';
+import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
+import { machineId, reachedAt } from './addresses.js';
+import { FactCollection } from './collect-facts.js';
+import { containerTraffic } from './container-addresses.js';
+import { declaredAddresses, declaredPaths } from './declared.js';
+import type { Neighbour } from './dependency-facts.js';
+import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
+import { DiskTrends } from './disk-trends.js';
+import type { ExaminedInstance } from './examined-instance.js';
+import { recordingOf, secretsIn } from './finding-secrets.js';
+import { isJudgedByFiles } from './inspect-program.js';
+import { readOpenFiles } from './open-files.js';
+import { lookAtPolls } from './polls.js';
+import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
+import type { SubjectView } from './subject-view.js';
+
+const YOUNG_EVERY_MS: Millis = 1000;
+/** There may be hundreds of units and containers that nobody has given a detector. */
+const WATCHED_EVERY_ROUNDS = 4;
+/** After this long the sampling lets the agent's other work go first. */
+const SLICE_MS: Millis = 5;
+/** A database has a process for each client. */
+const PROCESSES_MAX = 64;
+
+/** Tells which processes belong to each subject, beside its leader. */
+export interface KnownTrees {
+  readonly known: ReadonlyMap<string, { readonly cgroup: string | undefined; readonly seen: readonly ProcessIdentity[] }>;
+  readonly containers: { pidsOf(subject: string, client: ProcessIdentity): readonly number[] };
+}
+
+export interface ExaminerOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'log'>;
+  readonly instruments: Instruments;
+  readonly bySubject: ReadonlyMap<string, ExaminedInstance>;
+  readonly processOf: (subject: string) => ProcessIdentity | undefined;
+  readonly trees: KnownTrees | undefined;
+  readonly logs: { fileOf(instance: ProcessInstance): string };
+  readonly secrets: Secrets;
+}
+
+/** Returns a confirmed cause that the state of a disk can uphold by itself. */
+function inDisk(cause: RootCause | undefined): CauseFacts['earlier'] {
+  const mount = cause?.values?.mount;
+  return cause?.confidence === 'confirmed' && typeof mount === 'string' ? { name: cause.name, mount } : undefined;
+}
+
+/** The path would not do: it may be redacted, and other hosts have the same. */
+function withSharedKey(cause: RootCause): RootCause {
+  const mount = cause.values?.mount;
+  if (typeof mount !== 'string') return cause;
+  const disk = readMounts().find(({ path }) => path === mount)?.device ?? mount;
+  return {
+    ...cause,
+    sharedKey: createHash('sha256').update(`${cause.name} ${machineBoot()} ${disk}`).digest('hex').slice(0, 12),
+  };
+}
+
+function withPresentableChanges({ timeline, ...facts }: CauseFacts, redact: (text: string) => string): CauseFacts {
+  if (timeline === undefined) return facts;
+  const changes = timeline.changes.map((each) => ({ ...each, what: each.what.map((text) => presentableLine(text, redact)) }));
+  return { ...facts, timeline: { ...timeline, changes } };
+}
+
+const isRelieved = ({ disks, earlier }: CauseFacts): boolean =>
+  disks.some(
+    ({ mount, state, bytes, inodes }) =>
+      mount === earlier?.mount && state === 'writable' && !isNearLimit(bytes) && !isNearLimit(inodes),
+  );
+
+const flagsOf = ({ isPartial, hidesCrash, hasNewSettings, probe }: CauseFacts): Partial<Examination> => ({
+  ...(isPartial && { isPartial }),
+  ...(hidesCrash && { hidesCrash }),
+  ...(hasNewSettings && { hasNewSettings }),
+  ...(probe?.outcome === 'bad' && { answersBadly: true }),
+});
+
+const afterRestart = (
+  { isAfterRestart }: ExaminationRequest,
+  { previous }: Recorder,
+  facts: CauseFacts,
+): Pick<Examination, 'causeLasts'> =>
+  isAfterRestart && previous?.lastCause && facts.state === 'well' && stillHolds(previous.lastCause, facts)
+    ? { causeLasts: true }
+    : {};
+
+export class Examiner {
+  /** The driver of each database instance enters itself here. */
+  readonly databases: Map<string, () => Promise<DatabaseActivity> | undefined> = new Map();
+  /** The driver of each owned service enters here how its view differs. */
+  readonly owned: Map<string, (view: SubjectView) => SubjectView> = new Map();
+  readonly #options: ExaminerOptions;
+  readonly #stamp: () => number;
+  readonly #recorders: Map<string, Recorder> = new Map();
+  readonly #disks: DiskTrends = new DiskTrends();
+  #timer: Timer | undefined;
+  #state: 'waiting' | 'sampling' | 'ended' = 'waiting';
+  #round = -1;
+  #turn: Promise<void> = Promise.resolve();
+
+  constructor(options: ExaminerOptions) {
+    this.#options = options;
+    this.#stamp = steadyStamp(options.runtime.clock);
+  }
+
+  /** A process of the subject was started or adopted. */
+  noteProcess(subject: string): void {
+    this.#recorders.get(subject)?.noteStart(this.#viewOf(subject));
+    this.#recorderOf(subject);
+    this.#plan();
+  }
+
+  /** The agent is about to stop or kill this process. */
+  noteEnding(subject: string, { pid }: ProcessIdentity): void {
+    const recorder = this.#recorders.get(subject);
+    if (recorder === undefined || this.#options.processOf(subject)?.pid !== pid) return;
+    recorder.noteEnding(this.#viewOf(subject));
+    if (recorder.run.wasWellAtStop) recorder.changes.noteStop(this.#stamp());
+  }
+
+  notices(subject: string): readonly SubjectNotice[] {
+    return this.#recorders.get(subject)?.notices ?? [];
+  }
+
+  measure(subject: string, from: number, until?: number): Measures | undefined {
+    const recorder = this.#options.bySubject.has(subject) ? this.#recorders.get(subject) : undefined;
+    const wasYoung = recorder?.isYoung;
+    const measures = recorder?.measure(this.#viewOf(subject), from, until);
+    if (!wasYoung && recorder?.isYoung) this.#plan();
+    return measures;
+  }
+
+  traffic(subject: string): Traffic | undefined {
+    const { habits } = this.#recorders.get(subject) ?? {};
+    if (habits === undefined || !this.#options.bySubject.has(subject)) return undefined;
+    const { managed, owned } = this.#viewOf(subject);
+    const { port, env } = managed.instance;
+    const calls = [...habits.peers, ...habits.configured, ...declaredAddresses(managed, Object.entries(env))];
+    if (owned?.network !== undefined) return containerTraffic(owned.network, habits.listens, calls, () => this.#neighbours());
+    return {
+      // One that has never been well is known by its declared port.
+      listens: habits.listens.length > 0 || port === undefined ? habits.listens : reachedAt(`0.0.0.0:${port}`),
+      calls: calls.map((address) => onMachine(address, machineId())),
+      standsFor: componentBehind(managed.component),
+    };
+  }
+
+  async connections(subject: string): Promise<readonly OutgoingConnection[]> {
+    const { pids, owned } = this.#viewOf(subject);
+    const sockets = await readSockets(owned?.network?.pid);
+    // All instances are asked at once, so each takes a turn of its own.
+    await (this.#turn = this.#turn.then(() => nextTurn()));
+    const { outgoing } = ownSockets(sockets, descriptorsOf(pids()));
+    return outgoing.map(({ remote, localPort }) => ({ address: onMachine(remote, machineId()), port: localPort }));
+  }
+
+  openFiles(subject: string): Promise<OpenFiles> | undefined {
+    const managed = this.#options.bySubject.get(subject);
+    if (managed === undefined || !isJudgedByFiles(managed.changes.component)) return undefined;
+    const { instance } = managed;
+    const { pids, logFile } = this.#viewOf(subject);
+    const leader = this.#options.processOf(subject);
+    const contained = leader && this.#options.trees?.containers.pidsOf(subject, leader);
+    // The client of a container engine has no files of the container open.
+    const hidesContainer = containerClientIn([instance.command, ...instance.args]) !== undefined && !contained?.length;
+    return readOpenFiles({ pids: pids(), declared: [instance.cwd, ...declaredPaths(managed)], logFile }).then((found) =>
+      hidesContainer ? { ...found, isComplete: false } : found,
+    );
+  }
+
+  async examine(subject: string, request: ExaminationRequest): Promise<Examination> {
+    // One that has never run under this agent has no changes.
+    if (request.about === 'changes' && !this.#recorders.has(subject)) return { at: this.#stamp(), unavailable: [], history: [] };
+    return await this.#examine(subject, request);
+  }
+
+  async #examine(subject: string, request: ExaminationRequest): Promise<Examination> {
+    try {
+      const view = this.#viewOf(subject);
+      const neighbours = (): readonly Neighbour[] => this.#neighbours();
+      const recorder = this.#recorderOf(subject);
+      recorder.standing ??= inDisk(request.earlier);
+      const collection = new FactCollection(
+        { view, recorder, neighbours, disks: this.#disks.disks, stamp: this.#stamp },
+        request,
+      );
+      const facts = await collection.collect();
+      const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
+      const recording = process.env.REKNIT_RECORD_FACTS;
+      if (recording !== undefined) attempt(() => appendFileSync(recording, recordingOf(facts, known), { mode: 0o600 }));
+      const redact = createRedactor(known);
+      const outlook = outlookOf(withPresentableChanges(facts, redact));
+      const base = baseFactsOf(facts).map((fact) => presentableFact(fact, redact));
+      if (request.about === 'changes') return { at: facts.at, outlook, facts: base, unavailable: [], history: [] };
+      const { run } = collection;
+      const isOwnEnd = facts.exit !== undefined && run.isEndedByAgent;
+      const cause = isOwnEnd ? run.lastCause : findRootCause(facts);
+      if (request.caller === undefined) run.lastCause = cause;
+      recorder.standing = inDisk(cause) ?? (isRelieved(facts) ? 'none' : recorder.standing);
+      const ruledOut = cause === undefined && facts.state !== 'well' ? ruledOutIn(facts)?.text : undefined;
+      const unavailable = collection.unavailable.map((text) => redact(text));
+      const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors(facts) : [];
+      return {
+        at: facts.at,
+        ...(cause && { rootCause: presentable(withSharedKey(cause), redact) }),
+        // What a program logs while the agent stops it says nothing about its failure.
+        facts: isOwnEnd ? base.filter(({ kind }) => kind === 'change') : base,
+        ...(request.caller === undefined && { logEnds: recorder.logs.ends(redact) }),
+        ...(!isOwnEnd && { outlook }),
+        ...(ruledOut && { ruledOut }),
+        ...(errors.length > 0 && { newErrors: errors.map((text) => presentableLine(text, redact)) }),
+        ...flagsOf(facts),
+        ...afterRestart(request, recorder, facts),
+        unavailable,
+        history: facts.history,
+      };
+    } catch (error) {
+      return { at: this.#stamp(), isPartial: true, unavailable: [`all facts: ${messageOf(error)}`], history: [] };
+    }
+  }
+
+  end(): void {
+    this.#state = 'ended';
+    this.#timer?.cancel();
+  }
+
+  /** A cause may quote the log and the statements of a database. */
+  #secretsOfDatabases({ dependencies }: CauseFacts): readonly KnownSecret[] {
+    const names = dependencies.flatMap(({ name, database }) => (database === undefined ? [] : name));
+    return [...this.databases.keys()].flatMap((subject) => {
+      const component = this.#options.bySubject.get(subject)?.component.name;
+      if (component === undefined || !(names.includes(component) || names.includes(subject))) return [];
+      return this.#recorders.get(subject)?.secretsOf(this.#viewOf(subject)) ?? [];
+    });
+  }
+
+  #neighbours(): readonly Neighbour[] {
+    return [...this.#options.bySubject.keys()].map((name) => ({
+      view: this.#viewOf(name),
+      recorder: this.#recorders.get(name),
+      activity: this.databases.get(name),
+    }));
+  }
+
+  #recorderOf(subject: string): Recorder {
+    return this.#recorders.getOrInsertComputed(
+      subject,
+      () => new Recorder(this.#viewOf(subject), this.#options.instruments, this.#stamp),
+    );
+  }
+
+  #viewOf(subject: string): SubjectView {
+    const { bySubject, logs, secrets } = this.#options;
+    const managed = bySubject.get(subject);
+    if (managed === undefined) throw new Error(`no component has an instance "${subject}" here`);
+    const view: SubjectView = {
+      managed,
+      logFile: logs.fileOf(managed.instance),
+      pids: () => this.#pidsOf(subject),
+      secrets: () => secrets.of(managed.instance),
+    };
+    return this.owned.get(subject)?.(view) ?? view;
+  }
+
+  /** It uses what is tracked anyway, because a search would read all of /proc. */
+  #pidsOf(subject: string): readonly number[] {
+    const leader = this.#options.processOf(subject);
+    if (leader === undefined) return [];
+    const { cgroup, seen = [] } = this.#options.trees?.known.get(subject) ?? {};
+    const others =
+      cgroup === undefined
+        ? seen.filter(isLiving).map(({ pid }) => pid)
+        : readText(`${cgroup}/cgroup.procs`).split('\n').map(Number);
+    const contained = this.#options.trees?.containers.pidsOf(subject, leader) ?? [];
+    return [...new Set([leader.pid, ...others, ...contained])]
+      .filter((pid) => pid > 0 && pid !== process.pid)
+      .slice(0, PROCESSES_MAX);
+  }
+
+  /** Samples fall half a second after the probes, so that they do not count a probe's connection and thread. */
+  #plan(): void {
+    if (this.#state !== 'waiting') return;
+    const { clock, log } = this.#options.runtime;
+    const everyMs = [...this.#recorders.values()].some(({ isYoung }) => isYoung) ? YOUNG_EVERY_MS : SAMPLE_EVERY_MS;
+    this.#timer?.cancel();
+    this.#timer = clock.after(everyMs - ((clock.now() + everyMs - 495) % everyMs) + 5, () => {
+      this.#state = 'sampling';
+      void this.#sample()
+        .catch((error: unknown) => log.log('debug', `the history has a gap: ${messageOf(error)}`))
+        .then(() => {
+          if (this.#state === 'sampling') this.#state = 'waiting';
+          this.#plan();
+        });
+    });
+  }
+
+  async #sample(): Promise<void> {
+    const round = Math.floor(this.#options.runtime.clock.now() / SAMPLE_EVERY_MS);
+    const isDue = round !== this.#round;
+    this.#round = round;
+    if (isDue)
+      await this.#disks.sample(
+        [...this.#recorders.values()].flatMap(({ habits }) => habits.mounts),
+        this.#stamp(),
+      );
+    let mounts: readonly Mount[] | undefined;
+    const mountsNow = (): readonly Mount[] => (mounts ??= readMounts());
+    let turnAt = performance.now();
+    for (const [subject, recorder] of this.#recorders) {
+      if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
+      else if ((isDue && (!recorder.isOnlyWatched || round % WATCHED_EVERY_ROUNDS === 0)) || recorder.isYoung)
+        await recorder.sample(this.#viewOf(subject), this.#disks.disks, mountsNow);
+      if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
+    }
+    // The table has a line for every probe of the last minute, so it is read once for all instances.
+    const waiting = [...this.#recorders.values()].filter(({ habits }) => habits.needsSockets);
+    const sockets = waiting.every(({ habits }) => habits.network !== undefined) ? [] : await readSockets();
+    for (const { habits } of waiting)
+      habits.finishSurvey(habits.network === undefined ? sockets : await readSockets(habits.network.pid));
+    await lookAtPolls([...this.#recorders.values()].map(({ habits }) => habits.polls));
+  }
+}

@@ -1,0 +1,144 @@
+// What an instance does while it is well: the files that it writes, the peers that it calls, and what its threads wait for.
+import { basename, dirname } from 'node:path';
+import type { ThreadWaits } from '@reknit/diagnosis/causes';
+import { isBelow, isKernelPath, type Mount, mountOf, readLink, userOf } from '@reknit/linux';
+import { reachedAt, unixListenersOf } from './addresses.js';
+import { declaredPaths } from './declared.js';
+import { type Descriptor, descriptorsOf, isWritable, ownSockets, type TcpSocket } from './descriptors.js';
+import { Polls } from './polls.js';
+import { descriptorLimitOf, waitsOf } from './process-facts.js';
+import { type OwnNetwork, outputOf, type SubjectView } from './subject-view.js';
+
+const FILES_MAX = 64;
+const PEERS_MAX = 16;
+const LISTENS_MAX = 16;
+const MOUNTS_MAX = 12;
+
+interface Behaviour {
+  readonly at: number;
+  readonly waits: ThreadWaits;
+  readonly connections: readonly string[];
+}
+
+export class Habits {
+  /** The settings files that were written during its last good start, probably by its own start script. */
+  generated: readonly string[] = [];
+  /** The files that it has had open for writing, the latest last. */
+  written: readonly string[] = [];
+  /** The files that its processes have as their standard output or error. */
+  #outputs: readonly string[] = [];
+  peers: readonly string[] = [];
+  /** The addresses in its settings, as of its start or its last examination. */
+  configured: readonly string[] = [];
+  /** Where it listens or has listened: a caller may still use an earlier address. */
+  listens: readonly string[] = [];
+  ports: readonly number[] = [];
+  /** Clients were connected to it at the last survey. */
+  hasClients = false;
+  #listeners: string | undefined;
+  /** It is present if its sockets are not those of this machine. */
+  network: OwnNetwork | undefined;
+  /** Its working directory with links resolved. */
+  realCwd: string | undefined;
+  /** The user of its workers, which may have dropped the privileges of the leader. */
+  uid: number | undefined;
+  descriptorLimit: number | undefined;
+  mounts: readonly Mount[] = [];
+  /** The last few, because a failure may have begun before a probe has shown it. */
+  #behaviours: readonly Behaviour[] = [];
+  readonly polls: Polls = new Polls();
+  #outgoing: readonly TcpSocket[] = [];
+  #leader: number | undefined;
+  #sockets = '';
+  #unfinished: (Omit<Behaviour, 'connections'> & { readonly descriptors: readonly Descriptor[] }) | undefined;
+
+  usualBefore(moment: number): Behaviour | undefined {
+    return this.#behaviours.findLast(({ at }) => at <= moment);
+  }
+
+  survey(view: SubjectView, mounts: readonly Mount[], at: number): void {
+    const pids = view.pids();
+    const descriptors = descriptorsOf(pids);
+    this.noteProcesses(pids, descriptors);
+    this.mounts = this.ownMounts(view, mounts);
+    this.network = view.owned?.network;
+    this.#leader = pids[0];
+    const waits = waitsOf(pids);
+    const sockets = descriptors.flatMap(({ target }) => (target.startsWith('socket:') ? [target] : [])).join();
+    if (sockets === this.#sockets) this.#note({ at, waits, connections: this.#behaviours.at(-1)?.connections ?? [] });
+    else this.#unfinished = { at, waits, descriptors };
+    this.#sockets = sockets;
+  }
+
+  /** Its sockets have changed, so the last survey waits for `finishSurvey`. */
+  get needsSockets(): boolean {
+    return this.#unfinished !== undefined;
+  }
+
+  finishSurvey(sockets: readonly TcpSocket[]): void {
+    if (this.#unfinished === undefined) return;
+    const { at, waits, descriptors } = this.#unfinished;
+    this.#unfinished = undefined;
+    const { listening, outgoing, incoming } = ownSockets(sockets, descriptors);
+    this.hasClients = incoming.length > 0;
+    this.#outgoing = outgoing;
+    this.#note({ at, waits, connections: outgoing.map(({ remote }) => remote) });
+    const listeners = [descriptors[0]?.pid, ...listening.map(({ target }) => target)].join();
+    if (listeners === this.#listeners && this.listens.length > 0) return;
+    this.#listeners = listeners;
+    this.ports = listening.map(({ localPort }) => localPort);
+    const addresses = [...listening.map(({ local }) => local), ...unixListenersOf(descriptors)].flatMap(
+      this.network?.reachedAt ?? reachedAt,
+    );
+    this.listens = [...new Set([...addresses, ...this.listens])].slice(0, LISTENS_MAX);
+  }
+
+  #note(behaviour: Behaviour): void {
+    this.notePeers(behaviour.connections);
+    this.polls.noteSurvey(this.#leader, { at: behaviour.at, outgoing: this.#outgoing, networkPid: this.network?.pid });
+    this.#behaviours = [...this.#behaviours.slice(-3), behaviour];
+  }
+
+  notePeers(addresses: readonly string[]): void {
+    this.peers = [...new Set([...addresses, ...this.peers])].slice(0, PEERS_MAX);
+  }
+
+  noteProcesses(pids: readonly number[], descriptors: readonly Descriptor[]): void {
+    if (pids[0] === undefined) return;
+    const files = descriptors.filter(({ target }) => target.startsWith('/') && !isKernelPath(target)).slice(0, FILES_MAX);
+    this.written = [...new Set([...this.written, ...files.filter(isWritable).map(({ target }) => target)])].slice(-FILES_MAX);
+    this.#outputs = files.flatMap(({ number, target }) => (number === '1' || number === '2' ? target : []));
+    this.realCwd = readLink(`/proc/${pids[0]}/cwd`) || this.realCwd;
+    this.uid = pids.map(userOf).find((uid) => uid > 0);
+    this.descriptorLimit = descriptorLimitOf(pids.at(-1)!) || undefined;
+  }
+
+  /** A program that runs in the root directory does not own the whole host. */
+  ownPaths({ managed, logFile }: SubjectView): readonly string[] {
+    const directories = this.written.filter((path) => dirname(path) !== dirname(logFile)).map((path) => dirname(path));
+    return [managed.instance.cwd, this.realCwd ?? '/', ...declaredPaths(managed), ...directories].filter((path) => path !== '/');
+  }
+
+  ownMounts(view: SubjectView, mounts: readonly Mount[]): readonly Mount[] {
+    const paths = this.ownPaths(view);
+    const below = mounts.filter((mount) => !isKernelPath(mount.path) && paths.some((path) => isBelow(mount.path, path)));
+    return [...new Set([...[...outputOf(view), ...paths].map((path) => mountOf(path, mounts)), ...below])].slice(0, MOUNTS_MAX);
+  }
+
+  /** The logs that it writes beside its output. A numbered one is a database's write-ahead log. */
+  logFiles({ managed, logFile, owned }: SubjectView): readonly string[] {
+    const watched = managed.instance.detect.flatMap((spec) =>
+      spec.kind === 'log' && spec.source.kind === 'file' ? [spec.source.path] : [],
+    );
+    if (owned !== undefined) return watched;
+    const isLog = (path: string): boolean =>
+      !/^\d+\.|access/.test(basename(path)) && /(?:[._]log|\.err|\.out)$|\/logs?\/[^/]+\.(?:txt|json|jsonl)$/.test(path);
+    // Only a few are read, so a log of errors goes first.
+    const named = [...declaredPaths(managed), ...this.written.toReversed()]
+      .filter(isLog)
+      .sort((a, b) => Number(/err/.test(basename(b))) - Number(/err/.test(basename(a))));
+    // The agent's own file may be reached through a link, or have been rotated.
+    const outputs = this.#outputs.filter((path) => !basename(path).startsWith(basename(logFile)));
+    return [...new Set([...watched, ...named, ...outputs])].filter((path) => path !== logFile);
+  }
+}

@@ -1,0 +1,82 @@
+// What the process driver tells the examiner about one instance.
+import type { Instruments, ProbeRecord, ProbeSpec } from '@reknit/diagnosis';
+import type { RecentChange } from '@reknit/diagnosis/causes';
+import type { Variable } from '@reknit/launch';
+import { type Mount, readMounts } from '@reknit/linux';
+import type { ExaminedInstance } from './examined-instance.js';
+
+/** The network of a container. */
+export interface OwnNetwork {
+  /** A process in it, while one lives. */
+  readonly pid: number | undefined;
+  /** Aliases mean something only to containers with the same name here. */
+  readonly name: string;
+  readonly addresses: readonly string[];
+  readonly aliases: readonly string[];
+  /** The ports that it exposes, and the one behind each port of this machine. */
+  readonly ports: readonly number[];
+  readonly publishedPorts: ReadonlyMap<number, number>;
+  /** Returns the addresses at which one of its listeners is reached from outside. */
+  reachedAt(listener: string): readonly string[];
+}
+
+/** What differs for a service that an owner runs. Its `logFile` is only a copy, which includes the log files that it writes. */
+export interface OwnedView {
+  readonly network: OwnNetwork | undefined;
+  /** It is present if this machine's accounts do not tell its user. */
+  readonly account?: { readonly uid: number; readonly gid?: number | undefined } | undefined;
+  /** By its owner's records, it had run for a while before an exit that came before the first look. */
+  readonly hasRunUnseen?: boolean;
+  /** Returns the mounts that it sees. */
+  mounts(): readonly Mount[];
+  /** The restarts and the new containers that others have asked its owner for. */
+  readonly changes: readonly RecentChange[];
+  /** It is present if its owner checks its health. */
+  readonly healthCheck: (() => AskedProbe | undefined) | undefined;
+}
+
+export interface SubjectView {
+  readonly owned?: OwnedView | undefined;
+  readonly managed: ExaminedInstance;
+  readonly logFile: string;
+  /** Its living processes, the leader first. */
+  pids(): readonly number[];
+  /** Its variables, with the values that they have and had. */
+  secrets(): readonly Variable[];
+}
+
+export const mountsOf = ({ owned }: SubjectView, own: () => readonly Mount[] = readMounts): readonly Mount[] =>
+  owned?.mounts() ?? own();
+
+/** Returns its log, if it writes to that itself. */
+export const outputOf = ({ owned, logFile }: SubjectView): readonly string[] => (owned === undefined ? [logFile] : []);
+
+export interface AskedProbe extends ProbeRecord {
+  readonly probe: ProbeSpec;
+}
+
+/** Returns the record of each declared probe with its times as stamps, or undefined for one that was not asked since then. */
+export function probesOf(
+  { managed, owned }: SubjectView,
+  instruments: Instruments,
+  since: number,
+  now: number,
+): readonly (AskedProbe | undefined)[] {
+  const shift = now - performance.now();
+  const declared = managed.instance.detect
+    .filter((spec) => spec.kind === 'probe')
+    .map(({ probe }) => {
+      const record = instruments.recordOf?.(probe);
+      if (record === undefined || record.askedAt + shift < since - 1) return undefined;
+      const { askedAt, good, pendingSince } = record;
+      const isOfThisRun = good !== undefined && good.to + shift >= since - 1;
+      return {
+        ...record,
+        probe,
+        askedAt: askedAt + shift,
+        pendingSince: pendingSince && pendingSince + shift,
+        good: isOfThisRun ? { from: Math.max(since, good.from + shift), to: good.to + shift } : undefined,
+      };
+    });
+  return owned?.healthCheck === undefined ? declared : [...declared, owned.healthCheck()];
+}

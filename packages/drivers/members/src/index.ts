@@ -1,0 +1,15 @@
+export { connectToEtcd, type ExistingEtcd, explainRefusal, readPassword } from './etcd/etcd-access.js';
+export { createExistingEtcdClient, levelIn } from './etcd/existing-etcd.js';
+export { createEtcdStoreClient, type EtcdStoreClient } from './etcd/store-client.js';
+export type { ClusterTls, TlsFiles } from './node/cluster-tls.js';
+export { readLastLine, readRefusal, readRemoval } from './node/exit-files.js';
+export { compactHistory } from './node/free-space.js';
+export { proofOf } from './node/handshake.js';
+export { type HttpOutcome, httpGet } from './node/http-get.js';
+export type { LineHandlers } from './node/http-lines.js';
+export { createNodeDriver, type NodeSpec } from './node/node-driver.js';
+export { createNodePlatform, type NodePlatform } from './node/node-platform.js';
+export { parseVitals } from './node/node-vitals.js';
+export { provingPlatform } from './node/proving-platform.js';
+export { createShardedStore, readShardLayout } from './node/sharded-store.js';
+export { UnsafeRecovery } from './node/unsafe-recovery.js';

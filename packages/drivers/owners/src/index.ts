@@ -1,0 +1,23 @@
+export { createOwners } from './create-owners.js';
+export { type Discovery, discover, type FoundService } from './discover.js';
+export { DEFAULT_HOST, DockerApi, isLocalHost } from './docker-api.js';
+export { requireNoStop } from './docker-daemon.js';
+export { containerClientIn, type DockerRun, isDetached, readDockerRun } from './docker-run-command.js';
+export { LentPolicies, LOAN_FILE, readLoans } from './lent-policies.js';
+export {
+  type Lack,
+  type OutputLine,
+  type Owner,
+  OwnerError,
+  type OwnerKind,
+  type Owners,
+  type ServiceDeclaration,
+  type ServiceEnd,
+  type ServiceEvent,
+  type ServiceExit,
+  type ServiceHealth,
+  type ServiceState,
+} from './owner.js';
+export { cgroupOf, listenersSeenBy, listeningPortsOf, logFilesOf, pidsOf } from './service-processes.js';
+export { type Environment, nameOf } from './systemctl.js';
+export { variablesInFile } from './unit-declaration.js';

@@ -1,0 +1,3 @@
+export { postgresKind } from './kind.js';
+export { Session as PostgresSession } from './session.js';
+export { findBinaries as findPostgresBinaries } from './tools.js';

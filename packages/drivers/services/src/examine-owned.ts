@@ -1,0 +1,83 @@
+// One look at owned services without an agent: where each stands with its owner, and why those that are broken have failed.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Millis } from '@reknit/base';
+import { subjectsOf } from '@reknit/config';
+import type { ProcessComponent } from '@reknit/kinds';
+import { describeSignal, type Examination, type OwnerReport, type ProcessEnd } from '@reknit/model';
+import type { Owners } from '@reknit/owners';
+import { createInstruments } from '@reknit/programs';
+import type { Runtime } from '@reknit/runtime';
+import { OwnedDriver } from './owned-driver.js';
+
+const FIRST_REPORT_MS: Millis = 4000;
+
+export interface OwnedFinding {
+  readonly component: string;
+  readonly report: OwnerReport;
+  /** What is wrong with it although it runs: its process is stopped, or its health check fails. */
+  readonly symptom?: string;
+  /** It is present if it is broken. */
+  readonly examination?: Examination;
+  /** Without secrets, as far as they are known. */
+  readonly lastWords?: string;
+}
+
+interface ExamineOptions {
+  readonly runtime: Runtime;
+  readonly owners?: Owners;
+  /** What the caller knows to be wrong with components that run. */
+  readonly symptoms?: ReadonlyMap<string, string>;
+}
+
+/** It asks no probe, and closes the owners. Name only the services that may be broken, because the output of each is read. */
+export async function examineOwned(
+  components: readonly ProcessComponent[],
+  { runtime, owners, symptoms }: ExamineOptions,
+): Promise<readonly OwnedFinding[]> {
+  const directory = mkdtempSync(join(tmpdir(), 'reknit-'));
+  const driver = new OwnedDriver({ runtime, owners, components, directory, instruments: createInstruments() });
+  const subjects = components.map((each) => subjectsOf(each)[0]!);
+  try {
+    const reports = await Promise.all(subjects.map((subject) => firstReport(driver, subject)));
+    // A cause may lie in a neighbour, so all are watched before one is examined.
+    const ends = subjects.map((subject, at) => watch(driver, subject, reports[at]!));
+    return await Promise.all(
+      subjects.map(async (subject, at) => ({
+        component: components[at]!.name,
+        report: reports[at]!,
+        ...(await examine(driver, subject, reports[at]!, ends[at], symptoms?.get(components[at]!.name))),
+      })),
+    );
+  } finally {
+    driver.end();
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+async function firstReport(driver: OwnedDriver, subject: string): Promise<OwnerReport> {
+  await driver.awaitOwner(subject, 0, FIRST_REPORT_MS);
+  return driver.ownerReport(subject)!;
+}
+
+const watch = (driver: OwnedDriver, subject: string, { invocation }: OwnerReport): Promise<ProcessEnd> | undefined =>
+  invocation && new Promise((resolve) => driver.watch(subject, invocation.process, resolve));
+
+async function examine(
+  driver: OwnedDriver,
+  subject: string,
+  { invocation }: OwnerReport,
+  ended: Promise<ProcessEnd> | undefined,
+  known: string | undefined,
+): Promise<Pick<OwnedFinding, 'symptom' | 'examination' | 'lastWords'>> {
+  if (invocation === undefined) return {};
+  await driver.identify(subject, 0);
+  const state = driver.state(invocation.process);
+  const end = state === 'gone' ? await ended : undefined;
+  const symptom = state === 'stopped' ? 'its process is stopped' : (driver.signals(subject).map(describeSignal)[0] ?? known);
+  if (end === undefined ? symptom === undefined : end.isRequested) return {};
+  const examination = await driver.examine(subject, { onset: Date.now(), ...(end && { exit: end.exit ?? {} }) });
+  const lastWords = driver.lastWords(subject);
+  return { ...(symptom && { symptom }), ...(examination && { examination }), ...(lastWords && { lastWords }) };
+}

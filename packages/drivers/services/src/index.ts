@@ -1,0 +1,6 @@
+export { examineOwned, type OwnedFinding } from './examine-owned.js';
+export { OwnedDriver } from './owned-driver.js';
+export { ownedSecretsOf } from './owned-secrets.js';
+export { componentCalled } from './real-names.js';
+export { serviceOfProcess } from './service-of.js';
+export { commandForOutput } from './standing.js';

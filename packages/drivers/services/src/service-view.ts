@@ -1,0 +1,90 @@
+// Shows an owned service to the examiner: its declaration is the owner's, and its files and sockets are those that its processes see.
+import { portOf } from '@reknit/diagnosis/causes';
+import type { ExaminedInstance, OwnNetwork } from '@reknit/examine';
+import { isWildcard, reachedAt } from '@reknit/examine';
+import { type Mount, mountOf, readLink, readMounts } from '@reknit/linux';
+import type { ServiceDeclaration } from '@reknit/owners';
+import type { ServiceName } from './standing.js';
+
+/** nginx reads its settings without being told where they are. Its callees are named in them. */
+const unnamedSettingsOf = (unit: string, words: readonly string[]): readonly string[] =>
+  unit === 'nginx' && !words.includes('-c') ? ['/etc/nginx/nginx.conf'] : [];
+
+/** Returns the instance as if Reknit had started what the owner declares. */
+export function asDeclaredByOwner(
+  managed: ExaminedInstance,
+  { kind, name }: ServiceName,
+  { command: words, cwd = '/', env, user, files, image, unreadEnvFiles, memoryLimitBytes }: ServiceDeclaration,
+): ExaminedInstance {
+  const [command = '', ...args] = words;
+  // The accounts of a container are not those of this machine.
+  const account = kind === 'unit' || /^\d+(?::|$)/.test(user ?? '') ? user?.split(':')[0] : undefined;
+  const declared = {
+    cwd,
+    env,
+    ...(account && { user: account }),
+    ...(memoryLimitBytes && { limits: { memoryBytes: memoryLimitBytes } }),
+  };
+  // A unit's files take effect only at a start, like an env file.
+  const envFiles = kind === 'unit' ? files : [];
+  const config = [...managed.component.config, ...(kind === 'unit' ? unnamedSettingsOf(name, words) : [])];
+  return {
+    ...managed,
+    component: { ...managed.component, ...declared, command: [...words, image ?? ''], config },
+    instance: { ...managed.instance, ...declared, command, args, envFiles },
+    ...(unreadEnvFiles.length === 0 && { variables: env }),
+  };
+}
+
+/** False also if this user may not look. */
+export function hasOwnNamespace(pid: number | undefined, kind: 'mnt' | 'net'): boolean {
+  const theirs = pid === undefined ? '' : readLink(`/proc/${pid}/ns/${kind}`);
+  return theirs !== '' && theirs !== readLink(`/proc/self/ns/${kind}`);
+}
+
+/**
+ * Returns its mounts while none of its processes can be looked at. Of a container, only what this machine has lent it can be reached.
+ * @param last the table of its last process, because a mount that is missing from the next one would count as lost
+ */
+export function mountsWithoutProcess(
+  { kind }: ServiceName,
+  lent: ServiceDeclaration['mounts'],
+  last: readonly Mount[] | undefined,
+): readonly Mount[] {
+  const own = readMounts();
+  const lasting = (last ?? []).map(({ root: _, ...mount }) => mount);
+  const sourced = lent.map(({ source, target }): Mount => {
+    const seen = lasting.find(({ path }) => path === target);
+    return { ...mountOf(source, own), ...seen, path: target, source };
+  });
+  const unreachable = (lasting.length > 0 ? lasting : own.slice(-1)).map((mount): Mount => ({ ...mount, isUnreachable: true }));
+  const all = kind === 'unit' ? [...own, ...lasting] : [...unreachable, ...sourced];
+  return [...new Map(all.map((mount) => [mount.path, mount])).values()].sort((a, b) => b.path.length - a.path.length);
+}
+
+/** Makes what this machine has lent to a container reachable without its process. */
+export const withSources = (mounts: readonly Mount[], lent: ServiceDeclaration['mounts']): readonly Mount[] =>
+  mounts.map((mount) => {
+    const source = lent.find(({ target }) => target === mount.path)?.source;
+    return source === undefined ? mount : { ...mount, source };
+  });
+
+/** @param declaration with the addresses that it had last */
+export function networkOf({ name }: ServiceName, declaration: ServiceDeclaration, pid: number | undefined): OwnNetwork {
+  const { ports, addresses, aliases } = declaration;
+  const published = (inner: number): readonly string[] =>
+    ports.flatMap(({ port, published }) => (port === inner && published ? reachedAt(`${published.host}:${published.port}`) : []));
+  return {
+    pid,
+    name: name.includes('/') ? name.split('/')[0]! : '',
+    addresses,
+    aliases,
+    ports: ports.map(({ port }) => port),
+    publishedPorts: new Map(ports.flatMap(({ port, published }) => (published ? [[published.port, port] as const] : []))),
+    reachedAt(listener) {
+      const port = portOf(listener);
+      if (!isWildcard(listener) && addresses.every((address) => listener !== `${address}:${port}`)) return [];
+      return [...addresses.map((address) => `${address}:${port}`), ...published(port)];
+    },
+  };
+}

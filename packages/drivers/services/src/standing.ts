@@ -1,0 +1,80 @@
+// Says in the engine's terms where a service stands with its owner.
+import { type Millis, shellWord } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
+import type { ProcessComponent } from '@reknit/kinds';
+import { type OwnerReport, type OwnerState, sayExit } from '@reknit/model';
+import type { OwnerKind, ServiceDeclaration, ServiceState } from '@reknit/owners';
+import type { Invocations } from './invocations.js';
+
+/** This applies where the owner itself would wait for ever. */
+const PENDING_MS_DEFAULT: Millis = 90_000;
+
+export interface ServiceName {
+  readonly kind: OwnerKind;
+  readonly name: string;
+}
+
+export const serviceNameOf = ({ unit, container }: ProcessComponent): ServiceName | undefined =>
+  unit !== undefined
+    ? { kind: 'unit', name: unit }
+    : container === undefined
+      ? undefined
+      : { kind: 'container', name: container };
+
+export const OWNER_NAMES: Readonly<Record<OwnerKind, string>> = { unit: 'systemd', container: 'Docker' };
+
+export const commandToLook = ({ kind, name }: ServiceName): string =>
+  kind === 'unit' ? `systemctl status ${shellWord(name)}` : 'docker ps -a';
+
+/** Docker does not know the name of a service of Compose. A container's invocation begins with its id. */
+const nameAtDocker = (name: string, { invocation = '' }: ServiceState): string =>
+  name.includes('/') ? invocation.slice(0, 12) : name;
+
+/** A container that could not be started has printed nothing. */
+export function commandForOutput({ kind, name }: ServiceName, state: ServiceState): string {
+  if (kind === 'unit') return `journalctl -e -u ${shellWord(name)}`;
+  return `docker ${state.end?.detail === undefined ? 'logs --tail 50' : 'inspect'} ${nameAtDocker(name, state)}`;
+}
+
+function nextCommand(service: ServiceName, state: ServiceState, standing: OwnerState): string {
+  const { kind, name } = service;
+  if (standing === 'missing') return kind === 'unit' ? 'systemctl list-unit-files --type=service' : 'reknit watch --once';
+  const isStartable = standing === 'stopped' || (standing === 'finished' && state.phase === 'down');
+  if (!isStartable) return kind === 'unit' ? commandToLook(service) : commandForOutput(service, state);
+  if (kind === 'unit') return `systemctl start ${shellWord(name)}`;
+  return `docker ${state.phase === 'paused' ? 'unpause' : 'start'} ${nameAtDocker(name, state)}`;
+}
+
+export const pendingMsMax = (declaration: ServiceDeclaration | undefined): Millis =>
+  (declaration?.startTimeoutMs ?? PENDING_MS_DEFAULT) + (declaration?.stopTimeoutMs ?? PENDING_MS_DEFAULT);
+
+export function standingOf(
+  service: ServiceName,
+  state: ServiceState,
+  invocations: Invocations,
+): Pick<OwnerReport, 'state' | 'reason' | 'next'> {
+  const [kind, reason] = judge(service, state, invocations);
+  return { state: kind, reason, next: nextCommand(service, state, kind) };
+}
+
+function judge({ kind, name }: ServiceName, state: ServiceState, invocations: Invocations): readonly [OwnerState, Message] {
+  const { phase, job, end } = state;
+  const owner = OWNER_NAMES[kind];
+  if (phase === 'missing') return ['missing', say('owner.missing', { owner, name })];
+  if (phase === 'paused') return ['stopped', say('owner.paused', { owner })];
+  if (job === 'stop') return ['stopped', say('owner.stopping', { owner })];
+  if (phase === 'restarting' || job === 'restart') return ['pending', say('owner.restarting', { owner })];
+  if (phase === 'stopping') return ['pending', say('owner.stopping', { owner })];
+  if (phase === 'starting' || job === 'start') return ['pending', say('owner.starting', { owner })];
+  if (job === 'reload') return ['pending', say('owner.reloading', { owner })];
+  if (phase === 'running') return ['running', say('owner.running', { owner })];
+  if (end?.reason === 'request') return ['stopped', say('owner.stopped', { owner })];
+  if (end?.reason === 'unknown') return ['stopped', say('owner.not-running', { owner })];
+  if (end === undefined || !invocations.isFailure(end, phase)) return ['finished', say('owner.finished')];
+  const status = invocations.exitOf(end.exit, end.isOutOfMemory);
+  const isPlain = end.detail === undefined || ['exit-code', 'signal', 'oom-kill'].includes(end.detail);
+  // The unit counts as failed if its own stop command then finds nothing to stop, as that of PostgreSQL does.
+  if (isPlain && status?.code === 0 && !end.isOutOfMemory) return ['failed', say('owner.exited-cleanly', { owner })];
+  const exit = isPlain ? sayExit(status) : status === undefined ? end.detail : `${sayExit(status).text} (${end.detail})`;
+  return ['failed', say('owner.failed', { owner, exit })];
+}

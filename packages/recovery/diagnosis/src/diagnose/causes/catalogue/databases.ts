@@ -1,0 +1,270 @@
+// Causes in a database that answers its own probe, but does not serve this client.
+
+import type { Millis } from '@reknit/base';
+import { joined, type Message, type Said, say } from '@reknit/base/codes';
+import type { CauseEvidence } from '@reknit/model';
+import { formatBytes } from '@reknit/model';
+import { blameComponent, calleeOf } from '../callees.js';
+import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, says } from '../cause-entry.js';
+import type { CauseFacts, DatabaseSession, DependencyFacts } from '../facts.js';
+import { isWaiting, stalledServer } from '../waiting.js';
+
+/** Shorter waits for a lock are a database's ordinary work. */
+const BLOCKED_MS_MIN: Millis = 1000;
+/** A client that is at work sends its next statement sooner. */
+const ABANDONED_MS_MIN: Millis = 5000;
+
+const seen = (fact: Said): CauseEvidence => ({ source: 'database', ...fact });
+
+/** Follows the queue to the session that waits for nobody. */
+function headOfQueue(waiter: DatabaseSession, sessions: readonly DatabaseSession[]): DatabaseSession | undefined {
+  const queue = new Set([waiter]);
+  for (const { blockedBy } of queue) for (const each of sessions) if (blockedBy.includes(each.id)) queue.add(each);
+  return [...queue].find(({ blockedBy }) => blockedBy.length === 0);
+}
+
+/** The trouble of a database does not explain why a program waits for another server. */
+function mayWaitFor({ addresses, relation }: DependencyFacts, facts: CauseFacts): boolean {
+  const stalled = relation === 'self' ? undefined : stalledServer(facts);
+  return isWaiting(facts) && (stalled === undefined || addresses.includes(stalled.address));
+}
+
+function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undefined {
+  const { name, database, clientPorts, relation } = dependency;
+  const sessions = database?.sessions ?? [];
+  const isOwn = ({ clientPort }: DatabaseSession): boolean => clientPorts.includes(clientPort);
+  const waiters = sessions.filter(({ blockedBy }) => blockedBy.length > 0);
+  const waiter = waiters.find(isOwn) ?? waiters[0];
+  const holder = waiter && headOfQueue(waiter, sessions);
+  if (waiter === undefined || holder === undefined || Math.max(waiter.stateMs, holder.stateMs) < BLOCKED_MS_MIN) return undefined;
+  if (!isOwn(waiter) && sessions.some(isOwn)) return undefined;
+  const waits = mayWaitFor(dependency, facts);
+  // A proxy hides whose sessions they are, so there must be a waiter for each of its connections.
+  const isAffected = isOwn(waiter) || (waits && clientPorts.length > 0 && waiters.length >= clientPorts.length);
+  const unproven = waits ? 'observed' : 'guessed';
+  const isConfirmed = isAffected || (relation === 'self' && (facts.state === 'well' || facts.caller === 'waits'));
+  // A session that is at work may be a migration or a backup.
+  const isAbandoned = isConfirmed && holder.state.startsWith('idle in transaction') && holder.stateMs >= ABANDONED_MS_MIN;
+  return {
+    summary: say(isOwn(holder) ? 'cause.database-lock.own' : 'cause.database-lock.held', { database: name, session: holder.id }),
+    support: isConfirmed ? 'confirmed' : unproven,
+    ...(isOwn(holder) ? { location: 'process' } : { blamed: blameComponent(dependency) }),
+    evidence: [
+      seen(
+        say('evidence.lock-holder', {
+          session: holder.id,
+          client: holder.client,
+          state: holder.state,
+          duration: describeSpan(holder.stateMs),
+          statement: holder.statement,
+        }),
+      ),
+      seen(say('evidence.lock-waiters', { count: waiters.length, session: waiter.id, statement: waiter.statement })),
+    ],
+    nextStep: isAbandoned
+      ? say('fix.database-lock.abandoned', { session: holder.id })
+      : say('fix.database-lock.active', { session: holder.id }),
+  };
+}
+
+export const databaseLock: CauseEntry = {
+  name: 'database-lock',
+  precedence: 170,
+  location: 'dependency',
+  afterChange: 'load',
+  meaning: "The program's queries wait for a lock that another transaction holds.",
+  confirmedBy: "a managed PostgreSQL lists the program's sessions as blocked",
+  clue: /due to lock timeout|lock wait timeout|\b(?:55P03|40P01)\b|could not obtain lock on|error: {1,2}deadlock detected|deadlock found when|BUSY Redis is busy/i,
+  fromError(error, facts) {
+    const { words, blamed } = calleeOf(error, facts);
+    return {
+      summary: say(says(error, /deadlock/i) ? 'cause.database-lock.deadlock' : 'cause.database-lock.failed', { service: words }),
+      support: 'said',
+      blamed,
+    };
+  },
+  fromState: (facts) => facts.dependencies.flatMap((dependency) => lockIn(dependency, facts) ?? [])[0],
+  texts: {
+    'cause.database-lock.deadlock': 'its queries fail on a deadlock in {service}',
+    'cause.database-lock.failed': 'its queries fail on a lock in {service}',
+    'cause.database-lock.held': 'queries wait for a lock in {database}, which session {session} holds',
+    'cause.database-lock.own': 'queries wait for a lock in {database}, which its own session {session} holds',
+    'fix.database-lock': 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
+    'fix.database-lock.abandoned': 'finish that transaction, or roll it back with  select pg_terminate_backend({session})',
+    'fix.database-lock.active': 'find out what that session does, with  select * from pg_stat_activity where pid = {session}',
+  },
+};
+
+function slowCommandIn(dependency: DependencyFacts): Finding | undefined {
+  const slow = dependency.database?.slowCommand;
+  if (slow === undefined) return undefined;
+  return {
+    summary: say('cause.slow-query.command', { ...slow, database: dependency.name }),
+    support: 'observed',
+    blamed: blameComponent(dependency),
+    evidence: [seen(say('evidence.slow-command', { count: slow.count, duration: describeSpan(slow.totalMs) }))],
+    nextStep: say('fix.slow-query.command'),
+  };
+}
+
+export const slowQuery: CauseEntry = {
+  name: 'slow-query',
+  precedence: 350,
+  location: 'dependency',
+  afterChange: 'load',
+  meaning: 'The program waits for statements that run for long in a managed database, although no lock blocks them.',
+  fromState(facts) {
+    const awaited = facts.dependencies.filter((each) => mayWaitFor(each, facts));
+    const [command] = awaited.flatMap((each) => slowCommandIn(each) ?? []);
+    if (command !== undefined) return command;
+    for (const dependency of awaited) {
+      const { name, database, relation, clientPorts } = dependency;
+      const slow = database?.sessions
+        .filter(({ clientPort }) => (relation === 'self' ? facts.caller !== undefined : clientPorts.includes(clientPort)))
+        .find(({ state, stateMs, blockedBy }) => state === 'active' && stateMs >= BLOCKED_MS_MIN && blockedBy.length === 0);
+      if (slow === undefined) continue;
+      return {
+        summary: say('cause.slow-query', { database: name }),
+        support: 'observed',
+        blamed: blameComponent(dependency),
+        evidence: [seen(say('evidence.lock-holder', { ...slow, session: slow.id, duration: describeSpan(slow.stateMs) }))],
+      };
+    }
+    return undefined;
+  },
+  texts: {
+    'cause.slow-query': 'slow queries run in {database}',
+    'cause.slow-query.command': '{database} is kept busy by the slow command {command}, from the session at {client}',
+    'fix.slow-query': 'look at the plan of that statement with  explain  and check its indexes',
+    'fix.slow-query.command': 'make that client send cheaper or fewer commands;  SLOWLOG GET  shows their arguments',
+  },
+};
+
+const isAtLimit = ({ database }: DependencyFacts): boolean => isNearLimit(database?.connections);
+
+function withoutConnections(dependency: DependencyFacts, support: Finding['support']): Finding {
+  const { connections, sessions } = dependency.database!;
+  const counts = new Map<string, number>();
+  for (const { client } of sessions) counts.set(client, (counts.get(client) ?? 0) + 1);
+  const clients = [...counts]
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, 3)
+    .map(([client, count]) => say('evidence.client-connections', { count, client }));
+  const { clientPorts, siblingConnections = [] } = dependency;
+  const held = siblingConnections.reduce((sum, count) => sum + count, clientPorts.length);
+  // The restart of an instance that holds far fewer than the others would free too little.
+  const isOwnLeak = held > connections.limit / 2 && 2 * clientPorts.length >= Math.max(...siblingConnections);
+  return {
+    summary: say(isOwnLeak ? 'cause.database-connections.leaked' : 'cause.database-connections.full', {
+      database: dependency.name,
+      setting: connections.setting,
+    }),
+    support,
+    ...(isOwnLeak ? { location: 'process' } : { blamed: blameComponent(dependency) }),
+    evidence: [seen(joined([say('evidence.connections', { used: connections.used, limit: connections.limit }), ...clients]))],
+  };
+}
+
+export const databaseConnections: CauseEntry = {
+  name: 'database-connections',
+  precedence: 240,
+  location: 'dependency',
+  afterChange: 'load',
+  meaning: 'A database accepts no more connections.',
+  confirmedBy: 'a managed database counts as many connections as it allows',
+  clue: /too many (?:clients|connections)|connection slots are reserved|(?:code|sqlstate)\W{1,4}53300|max number of clients|max_(?:user_connections|client_conn)/i,
+  fromError(error, facts) {
+    const full = facts.dependencies.find(isAtLimit);
+    if (full !== undefined) return withoutConnections(full, 'confirmed');
+    const { words, blamed } = calleeOf(error, facts);
+    return {
+      summary: isAboutItself(error.source, blamed)
+        ? say('cause.database-connections.own')
+        : say('cause.database-connections.reported', { service: words }),
+      support: 'said',
+      blamed,
+    };
+  },
+  fromState({ dependencies, caller }) {
+    const full = dependencies.find(isAtLimit);
+    return full && withoutConnections(full, full.relation === 'self' && caller !== undefined ? 'observed' : 'guessed');
+  },
+  texts: {
+    'cause.database-connections.full': '{database} has reached its connection limit ({setting})',
+    'cause.database-connections.leaked':
+      '{database} has reached its connection limit ({setting}), and this program holds most of them',
+    'cause.database-connections.own': 'it has reached its connection limit',
+    'cause.database-connections.reported': '{service} has reached its connection limit',
+    'fix.database-connections': 'shrink the pools of the clients that hold the connections, or raise the limit',
+  },
+};
+
+/** A server that calls nobody gives its probe its own errors. */
+const isAboutItself = (source: string, blamed: Finding['blamed']): boolean => source === 'probe' && blamed === undefined;
+
+/** Some clients drop the code at the start of a server's error. */
+const refusals = (): readonly (readonly [clue: RegExp, reason: Message, nextStep: Message])[] => [
+  [/OOM command not allowed|command not allowed when used memory/, say('term.at-maxmemory'), say('fix.writes-refused.memory')],
+  [/\bMISCONF\b/, say('term.cannot-save'), say('fix.writes-refused.disk')],
+  [
+    /READONLY You can't|write against a read only|in a read-only transaction|--(?:super-)?read-only option/,
+    say('term.read-only'),
+    say('fix.writes-refused.replica'),
+  ],
+  [/\bNOREPLICAS\b|Not enough good replicas/, say('term.too-few-replicas'), say('fix.writes-refused.replicas')],
+];
+
+export const writesRefused: CauseEntry = {
+  name: 'writes-refused',
+  precedence: 260,
+  location: 'dependency',
+  afterChange: 'abrupt',
+  meaning: 'A database refuses writes: it is a replica, has reached `maxmemory`, or cannot save.',
+  confirmedBy: 'a managed Redis is at `maxmemory`',
+  clue: anyOf(...refusals().map(([clue]) => clue)),
+  fromError(error, facts) {
+    const { words, blamed, dependency } = calleeOf(error, facts, (each) => isNearLimit(each.dependency?.database?.memory));
+    const [, reason, nextStep] = refusals().find(([clue]) => says(error, clue)) ?? [];
+    const memory = says(error, /OOM|when used memory/) ? dependency?.database?.memory : undefined;
+    if (reason === undefined || nextStep === undefined) return undefined;
+    return {
+      summary: isAboutItself(error.source, blamed)
+        ? say('cause.writes-refused.own', { reason })
+        : say('cause.writes-refused.dependency', { service: words, reason }),
+      support: confirmedIf(isNearLimit(memory)),
+      nextStep,
+      blamed,
+      evidence: [
+        memory && seen(say('evidence.database-memory', { used: formatBytes(memory.used), limit: formatBytes(memory.limit) })),
+      ],
+    };
+  },
+  texts: {
+    'cause.writes-refused.dependency': '{service} refuses writes, because {reason}',
+    'cause.writes-refused.own': 'it refuses writes, because {reason}',
+    'fix.writes-refused': 'connect to the primary, or give the database the memory or disk that it lacks',
+    'fix.writes-refused.disk': "check the space and the permissions of the database's directory; its log gives the reason",
+    'fix.writes-refused.memory': 'raise maxmemory, or see what fills it with  redis-cli --bigkeys',
+    'fix.writes-refused.replica': 'connect to the primary',
+    'fix.writes-refused.replicas': 'bring its replicas back',
+  },
+};
+
+export const schemaMismatch: CauseEntry = {
+  name: 'schema-mismatch',
+  precedence: 270,
+  location: 'deployment',
+  afterChange: 'any',
+  meaning: 'A database, table or column that the program uses does not exist.',
+  clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database) \\?['"`]|\b42P01\b/i,
+  fromError: (_, { isJob }) => ({
+    summary: say('cause.schema-mismatch'),
+    support: 'said',
+    ...(isJob && { nextStep: say('fix.schema-mismatch.job') }),
+  }),
+  texts: {
+    'cause.schema-mismatch': "the database's schema lacks a table or column that it uses",
+    'fix.schema-mismatch': 'run the missing migration, or deploy the version that fits the schema',
+    'fix.schema-mismatch.job': 'check the name in its error for a typo, and that the earlier migrations have run',
+  },
+};

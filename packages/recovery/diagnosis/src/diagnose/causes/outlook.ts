@@ -1,0 +1,112 @@
+// Derives from the facts of one instance what links it to others: whom it calls, which of those calls fail, and since when.
+import type { CallSigns, Outlook, Signs } from '@reknit/model';
+import { isSlowerThanUsual } from './catalogue/network.js';
+import { isIncidental, says } from './cause-entry.js';
+import type { CauseFacts, DatabaseSession, LoggedError } from './facts.js';
+import { CAUSES, type Candidate, findBest, wasTolerated } from './find-root-cause.js';
+import { addressesIn, portOf, socketsIn } from './log/mentions.js';
+import { isOvertaken, withRelevantErrors } from './log/relevance.js';
+import { isAwaited, isWaiting as waits } from './waiting.js';
+
+/** These are found in the program, but often come from what it calls. */
+const PASSED_ON: ReadonlySet<string> = new Set([
+  'credentials-rejected',
+  'schema-mismatch',
+  'pool-exhausted',
+  'overloaded',
+  'clock-skew',
+]);
+
+/** Marks an address that means something on one machine only. */
+export const onMachine = (address: string, machine: string): string =>
+  /^(?:127\.|\*|\/)/.test(address) ? `${address}@${machine}` : address;
+
+const mentionsOf = (error: LoggedError): readonly string[] => [...addressesIn(error), ...socketsIn(error)];
+
+export function outlookOf(collected: CauseFacts): Outlook {
+  const facts = withRelevantErrors(collected);
+  const { at, traffic, changes, clockOffsetMs, settings, startedAt } = facts;
+  const best = findBest(facts);
+  const errors = facts.errors.filter((error) => !isIncidental(error, facts) && !wasTolerated(error, facts));
+  const isWaiting = waits({ ...facts, errors }) || errors.some((error) => says(error, /\b504\b/));
+  const state = stateOf(facts);
+  const troubleAt = state === 'failing' ? facts.wellUntil : best?.error?.firstAt;
+  const signs: Signs = {
+    state,
+    ownCause: facts.reported === undefined || facts.reported.location === 'dependency' ? best && ownCauseIn(best) : 'shows',
+    clues: CAUSES.flatMap(({ name, clue }) => (clue && errors.some((error) => says(error, clue)) ? name : [])),
+    isWaiting,
+    isPartial: facts.isPartial,
+    troubleMs: troubleAt && at - troubleAt,
+    errorMs: best?.error?.began && at - best.error.began.to,
+    upMs: startedAt && at - startedAt,
+    changedMs: changes[0] && at - changes[0].at,
+    clockOffsetMs,
+    isLoopbackOnly: traffic?.isLoopbackOnly,
+    clients: facts.clients && facts.clients.connections + facts.clients.queued,
+    sessions: sessionsOf(facts),
+    settings,
+  };
+  // A database calls no program, whatever its errors or a shared env file name.
+  if (facts.isDatabase) return { signs, calls: [], words: [], timeline: facts.timeline };
+  const words = errors.flatMap(({ headline }) => headline.split(/[^\w-]+/));
+  const away = collected.errors.filter((error) => error.countBefore === 0 && isOvertaken(error, collected)).flatMap(mentionsOf);
+  return { signs, calls: callsOf(facts, errors, isWaiting, away), words, timeline: facts.timeline };
+}
+
+function stateOf({ state, caller, probe }: CauseFacts): Signs['state'] {
+  const isAsked = state === 'well' || (state === 'failing' && caller !== undefined);
+  if (!isAsked || (probe?.outcome ?? 'good') !== 'good') return 'failing';
+  return isSlowerThanUsual(probe?.tookMs ?? 0, probe?.usualMs ?? 0) ? 'slow' : 'passing';
+}
+
+function ownCauseIn({ entry, finding: { support, location = entry.location } }: Candidate): Signs['ownCause'] {
+  if (support === 'guessed' || location === 'dependency' || PASSED_ON.has(entry.name)) return undefined;
+  return support === 'said' ? 'says' : 'shows';
+}
+
+function sessionsOf({ dependencies }: CauseFacts): Signs['sessions'] {
+  const { sessions: all, slowCommand } = dependencies.find(({ relation }) => relation === 'self')?.database ?? {};
+  if (slowCommand !== undefined) return { blocked: [], blocking: [portOf(slowCommand.client)], all: [] };
+  if (all === undefined) return undefined;
+  const ports = (some: readonly DatabaseSession[]): readonly number[] =>
+    some.map(({ clientPort }) => clientPort).filter((port) => port > 0);
+  const blocked = all.filter(({ blockedBy }) => blockedBy.length > 0);
+  const blocking = all.filter((each) => !blocked.includes(each) && blocked.some(({ blockedBy }) => blockedBy.includes(each.id)));
+  return { blocked: ports(blocked), blocking: ports(blocking), all: ports(all) };
+}
+
+function callsOf(
+  facts: CauseFacts,
+  errors: readonly LoggedError[],
+  isWaiting: boolean,
+  away: readonly string[],
+): Outlook['calls'] {
+  const { machine = '', declared = [], resolved = {} } = facts.traffic ?? {};
+  const [named, logged] = [errors.flatMap(mentionsOf), facts.errors.flatMap(mentionsOf)];
+  const isCut = errors.some((error) => mentionsOf(error).length === 0 && says(error, /connect|time|unreachable/i));
+  return [...new Set([...facts.peers.map(({ address }) => address), ...declared, ...logged, ...away])].map((address) => {
+    const peer = facts.peers.find((each) => each.address === address);
+    const { connections = 0, usualConnections = 0, ports = [], retransmitting = 0, reach, isDroppedHere } = peer ?? {};
+    const isNamed = named.includes(address);
+    const signs: readonly (readonly [CallSigns['sign'], boolean])[] = [
+      ['tolerated', !isNamed && logged.includes(address)],
+      ['lost', (isNamed || isCut || isWaiting) && (retransmitting > 0 || reach === 'silent')],
+      ['refused', (isNamed || isCut) && reach === 'refused'],
+      ['named', isNamed],
+      ['waiting', isWaiting && isAwaited(address, facts)],
+    ];
+    const sign = signs.find(([, holds]) => holds)?.[0];
+    const isKnown = peer !== undefined || declared.includes(address);
+    return {
+      address: onMachine(resolved[address] ?? address, machine),
+      sign,
+      isKnown,
+      ...(away.includes(address) && { wasAway: true }),
+      isDroppedHere,
+      connections,
+      usualConnections,
+      ports,
+    };
+  });
+}

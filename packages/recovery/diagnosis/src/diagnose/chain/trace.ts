@@ -1,0 +1,321 @@
+// Follows a failure from its symptom to its root. The host of the symptom asks every question itself, and an agent that answers
+// asks nobody, so a circle of dependencies cannot become a circle of requests. It has no clock, and no I/O but `ask`.
+import type { Millis } from '@reknit/base';
+import { codeAndValues, joined, means, type Said, say } from '@reknit/base/codes';
+import type { CauseEvidence, ChainLink, RootCause } from '@reknit/model';
+import { isSkewed } from '../causes/catalogue/host.js';
+import { explanationOf, system } from '../causes/cause-entry.js';
+import { mechanismBeside, withBlame } from './blame.js';
+import { type Consumer, changeOf, compareWithSiblings, consumerOf, OF_CALLERS, wrongClockAmong } from './comparisons.js';
+import {
+  endsUnseen,
+  faultBetween,
+  generalFixOf,
+  isAbout,
+  isSpecific,
+  type Link,
+  leadsToFollow,
+  nameOf,
+  strengthOf,
+  symptomOf,
+  unknownBehind,
+  usesAny,
+  type Witness,
+} from './links.js';
+import { mayFollowChange, reachOf, type Scene, suspectsIn } from './suspects.js';
+import type { Lead, Place, Question, Testimony } from './testimony.js';
+
+/** These bound what one failure costs the fleet. */
+const DEPTH_MAX = 6;
+const QUESTIONS_MAX = 20;
+const BRANCHES_MAX = 6;
+const SIBLINGS_MAX = 2;
+const NEIGHBOURS_MAX = 12;
+const NOTES_MAX = 3;
+
+export interface Fleet {
+  readonly places: readonly Place[];
+  /** It never rejects: that a host does not answer is a testimony too. */
+  ask(place: Place, question: Question): Promise<Testimony>;
+  /** Returns the instances that are connected to this one at the moment, as far as their hosts answer. */
+  usersOf?(place: Place): Promise<readonly Lead[]>;
+}
+
+interface Path {
+  /** From the symptom to the root. */
+  readonly witnesses: readonly Witness[];
+  readonly cause: RootCause;
+  /** The one whose words the cause has. */
+  readonly teller: Witness;
+  readonly isFirm: boolean;
+  /** It might go on into a callee that was not examined in time. */
+  readonly isCutShort?: boolean;
+}
+
+const summaryOf = (cause: RootCause): Said => ({ text: cause.summary, ...codeAndValues(cause) });
+const rootOf = ({ witnesses }: Path): Witness => witnesses.at(-1)!;
+/** An instance that was killed and serves again explains less than any fault that lasts. */
+const isOver = (path: Path): boolean => path.cause.name === 'signalled' && rootOf(path).signs.state === 'passing';
+const rankOf = (path: Path): number =>
+  (isOver(path) ? 2 : 8 * Number(path.isFirm) + 4 * Number(isSpecific(path.cause))) +
+  2 * Number(rootOf(path).signs.state === 'failing') +
+  Number(path.cause.confidence === 'confirmed');
+
+/** Returns undefined if the other instances add nothing to the origin's own cause. */
+export const traceFailure = (origin: Witness, agoMs: Millis, fleet: Fleet): Promise<RootCause | undefined> =>
+  new Trace(origin, agoMs, fleet).run();
+
+class Trace {
+  readonly #origin: Witness;
+  readonly #agoMs: Millis;
+  readonly #fleet: Fleet;
+  readonly #asked: Map<string, Promise<Witness>> = new Map();
+
+  constructor(origin: Witness, agoMs: Millis, fleet: Fleet) {
+    this.#origin = origin;
+    this.#agoMs = agoMs;
+    this.#fleet = fleet;
+    this.#asked.set(origin.place.subject, Promise.resolve(origin));
+  }
+
+  async run(): Promise<RootCause | undefined> {
+    const origin = this.#origin;
+    const [path, ...others] = await this.#pathsFrom([origin]);
+    const heard = await Promise.all(this.#asked.values());
+    const root = path === undefined ? origin : rootOf(path);
+    const clock = origin.signs.ownCause === 'shows' ? undefined : wrongClockAmong(heard);
+    const isSettled = path?.cause.confidence === 'confirmed' && isSpecific(path.cause);
+    const found = isSettled ? path.cause : (clock ?? path?.cause);
+    const [siblings, consumer] = await Promise.all([this.#siblingsOf(root), found && this.#consumerOf(root, found)]);
+    const compared = compareWithSiblings(root, siblings);
+    const isUnknown = found === undefined || found.code === 'cause.new-error.unknown' || found.code === 'cause.chain.failing';
+    const mechanism =
+      isUnknown && !root.signs.isPartial && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
+    const { witnesses = [origin], teller = origin, isFirm = true } = path ?? {};
+    const failing = root.signs.state === 'failing' ? root : teller;
+    const scene: Scene = {
+      path: witnesses,
+      failing,
+      cause: mechanism,
+      heard: mayFollowChange(mechanism) ? await this.#withNeighbours(failing) : [],
+      consumer: consumer?.component,
+      agoMs: this.#agoMs,
+      isPartial: failing.signs.isPartial === true || path?.isCutShort === true,
+    };
+    const suspects = suspectsIn(scene);
+    const cause = suspects[0] ? mechanismBeside(suspects[0], scene) : mechanism;
+    if (cause === undefined) return undefined;
+    const notes = [...compared.evidence, ...(isSpecific(cause) ? [] : notesOn(heard, witnesses))];
+    if (root === origin && cause === origin.cause && notes.length + suspects.length === 0 && consumer === undefined)
+      return undefined;
+    const second = others.find((each) => isIndependent(each, root, cause));
+    const more = [
+      consumer?.told,
+      second && say('cause.chain.second', { instance: nameOf(second.teller), cause: summaryOf(second.cause) }),
+    ].filter((each) => each !== undefined);
+    return withBlame(describePath({ witnesses, teller, isFirm, cause }, more, notes), suspects, scene, siblings);
+  }
+
+  /** Returns all who were heard, and asks the jobs and the other users of the same services for their changes. */
+  async #withNeighbours(failing: Witness): Promise<readonly Witness[]> {
+    const heard = await Promise.all(this.#asked.values());
+    if (this.#origin.timeline === undefined || failing.absence !== undefined) return heard;
+    const reach = reachOf(failing, heard);
+    const near = this.#fleet.places
+      .filter(({ component }) => !heard.some(({ place, timeline }) => place.component === component && (timeline || !place.job)))
+      .filter(
+        ({ job, isServing, component, calls }) => job || (isServing && [component, ...calls].some((name) => reach.has(name))),
+      )
+      .filter(
+        (place, at, all) =>
+          !place.standsFor && (place.job || all.findIndex(({ component }) => component === place.component) === at),
+      )
+      .sort((a, b) => Number(a.job === undefined) - Number(b.job === undefined));
+    const asked = near.slice(0, NEIGHBOURS_MAX).map(async (place) => ({
+      ...(await this.#fleet.ask(place, { subject: place.subject, agoMs: this.#agoMs, caller: 'fails', about: 'changes' })),
+      place,
+    }));
+    return [...heard, ...(await Promise.all(asked))];
+  }
+
+  /** Returns the best path first. @param trail the witnesses so far, of which the last is looked at */
+  async #pathsFrom(trail: readonly Witness[]): Promise<readonly Path[]> {
+    const caller = trail.at(-1)!;
+    const leads = leadsToFollow(caller).filter(({ subject }) => !trail.some(({ place }) => place.subject === subject));
+    const heard = leads.slice(0, trail.length < DEPTH_MAX ? BRANCHES_MAX : 0).map(async (lead) => {
+      const callee = await this.#hear(lead.subject, caller.signs.isWaiting ? 'waits' : 'fails');
+      return callee === undefined
+        ? []
+        : { link: { caller, lead, callee }, paths: await this.#pathsThrough({ caller, lead, callee }, trail) };
+    });
+    const branches = (await Promise.all(heard)).flat();
+    const deeper = branches.flatMap(({ paths }) => paths).sort((a, b) => rankOf(b) - rankOf(a));
+    if (deeper.length > 0) return deeper.slice(0, BRANCHES_MAX);
+    const unseen = branches.find(({ link }) => endsUnseen(link))?.link;
+    // That a callee has run out of something may be the doing of its callers, which are still compared.
+    const unknown = unseen && !OF_CALLERS.has(caller.cause?.name ?? '') ? unknownBehind(unseen) : undefined;
+    const cause = unknown ?? caller.cause ?? (trail.length > 1 ? symptomOf(caller) : undefined);
+    const meant = branches.flatMap(({ link }) => (isAbout(link) ? link.callee : [])).slice(0, 1);
+    return cause === undefined
+      ? []
+      : [{ witnesses: [...trail, ...meant], cause, teller: caller, isFirm: true, isCutShort: unseen !== undefined }];
+  }
+
+  async #pathsThrough(link: Link, trail: readonly Witness[]): Promise<readonly Path[]> {
+    const { caller, callee } = link;
+    const witnesses = [...trail, callee];
+    const clock =
+      isSkewed(callee.signs.clockOffsetMs) && caller.cause?.name !== 'clock-skew' ? wrongClockAmong([caller, callee]) : undefined;
+    const between = faultBetween(link, this.#agoMs) ?? (caller.cause?.confidence === 'confirmed' ? undefined : clock);
+    if (between !== undefined && caller.signs.ownCause === undefined)
+      return [
+        {
+          ...(between.location === 'host' ? { witnesses: trail, teller: caller } : { witnesses, teller: callee }),
+          cause: { ...between, evidence: caller.cause?.evidence.filter(({ code }) => code !== 'evidence.ruled-out') ?? [] },
+          isFirm: true,
+        },
+      ];
+    return (await this.#pathsFrom(witnesses)).flatMap((path) => {
+      const strength = strengthOf(link, path.cause, this.#agoMs);
+      return strength === undefined ? [] : inBestWords({ ...path, isFirm: path.isFirm && strength === 'firm' }, link);
+    });
+  }
+
+  #hear(subject: string, caller: Question['caller']): Promise<Witness> | undefined {
+    const place = this.#fleet.places.find((each) => each.subject === subject);
+    if (place !== undefined && !this.#asked.has(subject) && this.#asked.size <= QUESTIONS_MAX)
+      this.#asked.set(
+        subject,
+        this.#fleet.ask(place, { subject, agoMs: this.#agoMs, caller }).then((testimony) => ({ ...testimony, place })),
+      );
+    return this.#asked.get(subject);
+  }
+
+  #hearAll(places: readonly Place[]): Promise<readonly Witness[]> {
+    return Promise.all(places.flatMap(({ subject }) => this.#hear(subject, 'fails') ?? []));
+  }
+
+  async #siblingsOf({ place, signs, cause, absence }: Witness): Promise<readonly Witness[]> {
+    if ((signs.state === 'passing' && cause === undefined) || signs.settings === undefined || absence !== undefined) return [];
+    const serving = this.#fleet.places.filter(
+      (each) => each.component === place.component && each.subject !== place.subject && each.isServing,
+    );
+    const heard = await this.#hearAll(serving.slice(0, SIBLINGS_MAX));
+    return heard.filter((each) => each.signs.state === 'passing' && (each.absence ?? each.cause) === undefined);
+  }
+
+  /** A caller that has only just begun to call is not known as one yet, so the hosts count their connections first. */
+  async #consumerOf(root: Witness, cause: RootCause): Promise<Consumer | undefined> {
+    if (!OF_CALLERS.has(cause.name)) return undefined;
+    const { component } = root.place;
+    const users = (await this.#fleet.usersOf?.(root.place)) ?? [];
+    const suspicionOf = ({ subject, calls, job }: Place): number => {
+      const use = users.find((each) => each.subject === subject);
+      if (use === undefined) return Number(job === undefined && calls.includes(component));
+      return usesAny(use, root.signs.sessions?.blocking) ? Number.MAX_SAFE_INTEGER : 1 + use.connections;
+    };
+    const others = this.#fleet.places
+      .filter((each) => each.component !== component && each.standsFor === undefined)
+      .filter((each) => users.length === 0 || suspicionOf(each) > 0)
+      .sort((a, b) => suspicionOf(b) - suspicionOf(a));
+    // A job is not examined while it runs, so only its host's count tells of its connections.
+    const counted = (user: Witness): Witness => {
+      const use = user.absence && users.find(({ subject }) => subject === user.place.subject);
+      return use ? { ...user, leads: [{ ...use, subject: root.place.subject }] } : user;
+    };
+    return consumerOf(root, cause, (await this.#hearAll(others.slice(0, BRANCHES_MAX))).map(counted));
+  }
+}
+
+/** Where both ends tell of the same thing, the caller's words are kept if they are as certain: it knows which user or table it is about. */
+function inBestWords(path: Path, { caller, callee }: Link): Path {
+  const { cause } = caller;
+  if (path.teller !== callee) return path;
+  const isRefusal = path.cause.code === 'cause.refuses-callers';
+  const sharedKey = `${path.cause.name} ${callee.place.component}`;
+  if (cause?.name !== path.cause.name) return isRefusal ? { ...path, cause: { ...path.cause, sharedKey } } : path;
+  const isAsCertain = cause.confidence === 'confirmed' && cause.blamed?.name === callee.place.component;
+  if (isAsCertain && (isSpecific(cause) || callee.cause === undefined)) return { ...path, cause, teller: caller, isFirm: true };
+  if (!isRefusal) return path;
+  if (cause.location !== 'deployment')
+    return { ...path, teller: caller, cause: { ...cause, evidence: [...cause.evidence, ...path.cause.evidence] } };
+  // A callee that refuses a wrong password or query works as it should, so it is a witness and not the root.
+  const refusal = system(say('cause.chain', { instance: nameOf(callee), cause: summaryOf(path.cause) }));
+  return {
+    witnesses: path.witnesses.slice(0, path.witnesses.indexOf(callee)),
+    cause: { ...cause, sharedKey, evidence: [...cause.evidence, refusal, ...path.cause.evidence] },
+    teller: caller,
+    isFirm: true,
+  };
+}
+
+function isIndependent(other: Path, root: Witness, cause: RootCause): boolean {
+  const { place, signs } = rootOf(other);
+  const isSame =
+    place.component === root.place.component || (place.host === root.place.host && other.cause.summary === cause.summary);
+  return !isSame && (signs.state === 'failing' || (other.isFirm && isSpecific(other.cause)));
+}
+
+/** Says what else was looked at, while the cause is still vague. */
+function notesOn(heard: readonly Witness[], onPath: readonly Witness[]): readonly CauseEvidence[] {
+  const others = heard.filter((each) => !onPath.includes(each));
+  const clear = others.filter(
+    ({ cause, absence, signs }) => (cause ?? absence) === undefined && signs.state === 'passing' && !signs.isPartial,
+  );
+  return [
+    ...heard.slice(1).flatMap(changeOf),
+    ...others.flatMap((each) =>
+      each.signs.state === 'failing' && each.cause
+        ? system(say('evidence.also-fails', { instance: nameOf(each), cause: summaryOf(each.cause) }))
+        : [],
+    ),
+    ...others.flatMap((each) =>
+      each.absence ? system(say('evidence.unexamined', { instance: nameOf(each), reason: each.absence })) : [],
+    ),
+    ...(clear.length === 0 ? [] : [system(say('evidence.examined', { instances: clear.map(nameOf) }))]),
+  ].slice(0, NOTES_MAX);
+}
+
+function linkOf({ place: { subject, component, host }, signs, absence }: Witness, cause: RootCause | undefined): ChainLink {
+  // The cause is no longer unknown, so only the error is repeated.
+  const error = cause?.code === 'cause.new-error.unknown' ? cause.values?.error : undefined;
+  const found = typeof error === 'string' ? say('cause.new-error', { error }) : cause && summaryOf(cause);
+  const told = found ?? absence ?? say(`term.link-${signs.state}`);
+  return { subject, component, host, text: told.text, ...codeAndValues(told), confidence: cause?.confidence ?? 'likely' };
+}
+
+/** A chain is as certain as its weakest link. */
+function describePath(path: Path, more: readonly Said[], notes: readonly CauseEvidence[]): RootCause {
+  const { witnesses, cause, teller, isFirm } = path;
+  const isOwn = teller === witnesses[0];
+  const own = { text: cause.nextStep, ...cause.coded?.nextStep };
+  // The advice for a confirmed cause may remove or end something, which a doubtful link does not justify.
+  const isDoubted = !isFirm && cause.confidence === 'confirmed' && !means(own, 'fix.chain.withheld');
+  const fix = (isDoubted && generalFixOf(cause)) || own;
+  const instance = nameOf(teller);
+  // The caller notices an expired certificate, but its owner has to renew it.
+  const owner = cause.name === 'certificate-expired' ? rootOf(path) : teller;
+  const { code: _code, values: _values, coded: _coded, ...rest } = cause;
+  const told = {
+    ...rest,
+    ...explanationOf({
+      summary: joined([isOwn ? summaryOf(cause) : say('cause.chain', { instance, cause: summaryOf(cause) }), ...more]),
+      nextStep:
+        owner === witnesses[0] || fix.code?.startsWith('fix.chain.')
+          ? fix
+          : say('fix.chain.there', { instance: nameOf(owner), step: fix }),
+    }),
+    evidence: [...cause.evidence, ...notes],
+  };
+  if (witnesses.length === 1) return told;
+  return {
+    ...told,
+    ...((!isOwn || cause.location === 'dependency') && {
+      location: 'dependency',
+      restartCures: false,
+      blamed: { kind: 'component', name: rootOf(path).place.component },
+    }),
+    confidence: isFirm ? cause.confidence : 'likely',
+    chain: witnesses.map((each) => linkOf(each, each === teller ? cause : each.cause)),
+  };
+}

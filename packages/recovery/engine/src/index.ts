@@ -1,0 +1,17 @@
+export { type AgentCore, createAgentCore } from './agent-core.js';
+export { Engine } from './engine.js';
+export type { EngineEvent } from './events.js';
+export { EXAMINATION_MS_MAX } from './examiner.js';
+export type { StepTrace } from './options.js';
+export type { OngoingProblem } from './problem-incidents.js';
+export { type Copies, type CopyState, hasKeptCopy } from './roles/copy-order.js';
+export type { ReplicationOptions } from './roles/options.js';
+export type { ReadableReplica } from './roles/readable-replica.js';
+export type { Switchover } from './roles/switchover-order.js';
+export { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
+export type { StartConditions } from './shutdown.js';
+export { type Stoppable, stopDependantsFirst } from './stop-order.js';
+export type { ComparisonMemory, ComparisonRecords } from './watch/comparison-records.js';
+export { DropoutCounter } from './watch/dropouts.js';
+export type { ExternalStore, HealthOptions } from './watch/options.js';
+export type { Why } from './why.js';

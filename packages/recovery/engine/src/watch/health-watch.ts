@@ -1,0 +1,177 @@
+// Gathers this host's evidence, joins it with the reports of the other hosts, and has the conditions reviewed for pages every second.
+// It needs no quorum, and it repairs nothing.
+import type { Millis } from '@reknit/base';
+import type { HealthEvidence, HostReport } from '@reknit/health';
+import { EVERYTHING } from '@reknit/model';
+import { sleep, type Timer } from '@reknit/runtime';
+import type { Executor } from '../executor.js';
+import type { HostContext } from '../host-context.js';
+import type { ProblemIncidents } from '../problem-incidents.js';
+import type { Reporter } from '../reporter.js';
+import { Alarms } from './alarms.js';
+import { ChangeWatch, type ChangeWatchOptions } from './change-watch.js';
+import { DropoutCounter } from './dropouts.js';
+import type { HealthOptions } from './options.js';
+import { ShardWatch } from './shard-watch.js';
+import { StoreProbe } from './store-probe.js';
+import { maintenanceLeft, subjectReport, withBoundedFacts } from './subject-report.js';
+
+const REVIEW_EVERY_MS: Millis = 1000;
+/** While something is wrong, each review adds to the time until its page. */
+const URGENT_EVERY_MS: Millis = 500;
+/** An agent that only watches the services of others must stay idle beside them. */
+const WATCHING_EVERY_MS: Millis = 3000;
+/** `reknit status` waits a second for the agent, and a store that serves answers at once. */
+const REFRESH_WITHIN_MS: Millis = 300;
+
+export interface HealthWatchOptions extends HealthOptions, Pick<ChangeWatchOptions, 'rollout'> {
+  readonly host: HostContext;
+  readonly name: string;
+  readonly executor: Executor;
+  readonly reporter: Reporter;
+  readonly incidents: ProblemIncidents;
+}
+
+export class HealthWatch {
+  readonly #options: HealthWatchOptions;
+  readonly #probe: StoreProbe;
+  readonly #shards: ShardWatch | undefined;
+  readonly #alarms: Alarms;
+  readonly #dropouts: DropoutCounter = new DropoutCounter();
+  readonly #changes: ChangeWatch;
+  readonly #beganAt: Millis;
+  /** What the alarms have last reviewed. */
+  #reviewed: HealthEvidence | undefined;
+  #timer: Timer | undefined;
+  /** The report from before the supervisors were released. The other hosts get it when this agent leaves. */
+  #last: HostReport | undefined;
+  #isAskedToStop = false;
+
+  constructor(options: HealthWatchOptions) {
+    const { host, externalStore, shards, name, reporter, fleet } = options;
+    this.#options = options;
+    this.#probe = new StoreProbe(host, externalStore);
+    this.#shards = shards && new ShardWatch({ ...shards, host, name, reporter, fleet });
+    this.#alarms = new Alarms({ ...options, evidence: () => this.#evidenceForReview() });
+    this.#changes = new ChangeWatch(options);
+    this.#beganAt = host.runtime.clock.now();
+  }
+
+  begin(): void {
+    this.#probe.readIfDue();
+    this.#shards?.lookIfDue();
+    this.#dropouts.look(this.#options.fleet?.hosts() ?? [], this.#options.host.runtime.clock.now());
+    const conditions = this.#alarms.review();
+    this.#changes.review(this.#reviewed!, conditions);
+    const isWell = conditions.every(({ state }) => state === 'ok');
+    const { runtime, settings } = this.#options.host;
+    const calmMs = Math.max(this.#onlyWatches ? WATCHING_EVERY_MS : REVIEW_EVERY_MS, settings.probeEveryMs);
+    // A watch may show a broken service for weeks, so it keeps its slow pace then too.
+    this.#timer = runtime.clock.after(isWell || calmMs > REVIEW_EVERY_MS ? calmMs : URGENT_EVERY_MS, () => this.begin());
+  }
+
+  /** Sends what is due without waiting for the other hosts to agree, because this agent is about to stop. */
+  reviewAlone(): void {
+    if (this.#last === undefined) this.#alarms.review('alone');
+  }
+
+  /** Owned services get no mark when everything is stopped, so a host that has no others needs to be told. */
+  noteStopOfAll(): void {
+    this.#isAskedToStop = true;
+  }
+
+  /** Tells the other hosts at once. If this one is lost a moment later, they go by that report. */
+  announce(): void {
+    this.#options.fleet?.announce();
+  }
+
+  end(): void {
+    if (this.#last === undefined) this.#changes.keepUsual();
+    this.#last ??= this.report();
+    this.#timer?.cancel();
+  }
+
+  /** Reads from the store once more, so that an answer to an operator is as fresh as it can be. Never rejects. */
+  async refresh(): Promise<void> {
+    await Promise.race([this.#probe.readNow(), sleep(this.#options.host.runtime.clock, REFRESH_WITHIN_MS)]);
+  }
+
+  async doMembersServe(): Promise<boolean> {
+    const askedAt = this.#options.host.runtime.clock.now();
+    await this.refresh();
+    return this.#probe.haveMembersServedSince(askedAt);
+  }
+
+  lastingMs(conditionId: string): Millis | undefined {
+    return this.#alarms.lastingMs(conditionId);
+  }
+
+  evidence(): HealthEvidence {
+    const { host, name, fleet } = this.#options;
+    const { clock } = host.runtime;
+    const hosts = [{ name, isLocal: true, ageMs: 0, report: this.report() }, ...(fleet?.hosts() ?? [])];
+    return {
+      now: clock.wall(),
+      isStarting: clock.now() - this.#beganAt < host.settings.readyTimeoutMs,
+      // Every host lists them alike, and so names the same cause first.
+      hosts: hosts.sort((left, right) => Number(left.name > right.name) - Number(left.name < right.name)),
+    };
+  }
+
+  report(): HostReport {
+    return this.#last ?? this.#options.host.readOnly(() => this.#gather());
+  }
+
+  get #onlyWatches(): boolean {
+    const { host, fleet } = this.#options;
+    const isWatched = (subject: string): boolean =>
+      host.policy(subject).isOwned === true && host.policy(subject).mode === 'observe';
+    return fleet === undefined && host.supervisors.size > 0 && [...host.supervisors.keys()].every(isWatched);
+  }
+
+  #evidenceForReview(): HealthEvidence {
+    this.#reviewed = this.evidence();
+    return this.#reviewed;
+  }
+
+  #gather(): HostReport {
+    const { host, executor, reporter, backup, certificates, isDrained } = this.#options;
+    const supervisors = [...host.supervisors.values()];
+    const replicas = host.roles.reports();
+    const isStopped = (subject: string): boolean => host.recall(subject).mark?.endsWithAgent === true;
+    const own = supervisors.filter(({ subject }) => !host.policy(subject).isOwned);
+    const isStopping =
+      own.length > 0 ? own.every(({ subject }) => isStopped(subject)) : supervisors.length > 0 && this.#isAskedToStop;
+    return {
+      subjects: withBoundedFacts(
+        supervisors.flatMap(
+          (supervisor) =>
+            subjectReport({
+              host,
+              supervisor,
+              view: executor.viewOf(supervisor.subject),
+              probe: this.#probe,
+              isDrained,
+              changes: this.#changes,
+            }) ?? [],
+        ),
+      ),
+      changes: this.#changes.report(),
+      declaration: this.#options.declaration?.(),
+      fallBacks: this.#options.fallBacks?.(),
+      store: this.#probe.report(),
+      shards: this.#shards?.report(),
+      replicas: replicas.length === 0 ? undefined : replicas,
+      agent: this.#options.agent?.(),
+      backup: backup?.(),
+      certificates: certificates?.(),
+      maintenanceMs: maintenanceLeft(host, [EVERYTHING]),
+      isStopping: isStopping ? true : undefined,
+      upstreams: host.upstreams?.report(),
+      hold: host.places.promises?.report(),
+      dropouts: this.#dropouts.report(this.#options.name, host.runtime.clock.now()),
+      canPage: reporter.pager.hasChannels,
+      alarms: this.#alarms.shared,
+    };
+  }
+}

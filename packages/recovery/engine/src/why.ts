@@ -1,0 +1,278 @@
+// Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
+// quiet.
+
+import { codeAndValues, hasPart, means, type Said, say } from '@reknit/base/codes';
+import type { EngineStatus, SubjectStatus } from '@reknit/health';
+import {
+  causeChain,
+  conditionsNamed,
+  describeBriefly,
+  describeCondition,
+  type HealthCondition,
+  noticesAmong,
+  problemsAmong,
+} from '@reknit/health';
+import type { BaseFact, LogEnd, RootCause, SubjectNotice } from '@reknit/model';
+import {
+  BACKUP_SUBJECT,
+  type Decision,
+  decisionOnWallClock,
+  EVERYTHING,
+  formatSeconds,
+  type Incident,
+  isPlannedChange,
+  keepsHost,
+  type Memory,
+  onWallClock,
+  sayKeptFiles,
+} from '@reknit/model';
+import { describeMaintenance, restraintsIn } from '@reknit/repair';
+
+export interface SubjectExamination {
+  readonly subject: string;
+  readonly rootCause?: RootCause | undefined;
+  readonly facts?: readonly BaseFact[] | undefined;
+  readonly logEnds?: readonly LogEnd[] | undefined;
+  readonly newErrors?: readonly string[] | undefined;
+  readonly ruledOut?: string | undefined;
+  /** The facts that could not be collected. */
+  readonly unavailable: readonly string[];
+}
+
+export interface Why {
+  readonly at: number;
+  readonly subject?: string;
+  /** The situation in one sentence for each subject, or for the whole. */
+  readonly now: readonly string[];
+  /** The same for people, without what the root causes say. It is absent if no agent answers. */
+  readonly brief?: readonly string[];
+  /** The decisions, oldest first. */
+  readonly decisions: readonly Decision[];
+  readonly incidents: readonly Incident[];
+  /** The conditions of the subject and their causes, or of the whole fleet. */
+  readonly conditions?: readonly HealthCondition[];
+  readonly notices?: readonly SubjectNotice[];
+  /** What holds back the repairs on this host. */
+  readonly restraints?: readonly (Said & { readonly subject: string })[];
+  /** The named instances of this host, examined for this answer. */
+  readonly examinations?: readonly SubjectExamination[];
+}
+
+/** A person can read this many entries without scrolling. */
+const SHOWN_MAX = 20;
+
+interface Known {
+  readonly memory: Memory;
+  readonly status: EngineStatus;
+  readonly at: number;
+  /** The agent's start, in its stamp like `at`. */
+  readonly since: number;
+  /** How far the wall clock is ahead of the stamp. The default is 0. */
+  readonly skewMs?: number;
+  /** An agent without a store misses no controller. */
+  readonly hasStore: boolean;
+  readonly conditions: readonly HealthCondition[];
+  /** The condition that the subject belongs to, if this agent supervises it. */
+  readonly conditionId: string | undefined;
+  /** The member of a private store. It is left out while all is well with it, unless it is asked about. */
+  readonly privateMember?: string | undefined;
+  readonly examinations?: readonly SubjectExamination[] | undefined;
+  /** Whether anything asks the subject for an answer. */
+  readonly isProbed: (subject: string) => boolean;
+}
+
+export function whyOf(known: Known, subject?: string): Why {
+  const { memory, at, since } = known;
+  const named = subject === undefined ? known.conditions : conditionsNamed(known.conditions, known.conditionId ?? subject);
+  const broken = brokenBy(named, known.conditions);
+  const blames = blamesOn(named, known);
+  const callers = blames.map(({ caller }) => caller);
+  const conditions = [
+    ...new Set([...named, ...broken, ...callers].flatMap((condition) => causeChain(condition, known.conditions))),
+  ];
+  // The name of a component or of a condition stands for all that belongs to it.
+  const isWhole = known.conditionId === undefined || known.conditionId === `component/${subject}`;
+  const belongs = (of: string): boolean => isWhole && conditionsNamed(named, of).length > 0;
+  const hidden = isUneventful(known, known.privateMember) ? known.privateMember : undefined;
+  const concerns = (of: string | undefined): boolean =>
+    of === undefined || (subject === undefined ? of !== hidden : of === subject || belongs(of));
+  const decisions = memory.decisions.filter((decision) => concerns(decision.subject)).slice(-SHOWN_MAX);
+  const incidents = [...memory.incidents.values()].filter((incident) => concerns(incident.subject)).slice(-SHOWN_MAX);
+  const lastNews = Math.max(since, decisions.at(-1)?.at ?? 0, incidents.at(-1)?.phase.at ?? 0);
+  // It does not advise a question that this answer covers.
+  const isCovered = (name: string | undefined): boolean =>
+    name === subject ||
+    (subject !== undefined &&
+      concerns(name) &&
+      known.status.subjects.some((each) => each.subject === name && each.state !== 'elsewhere'));
+  const names = [subject, ...known.status.subjects.map((each) => each.subject)];
+  const covered = names.filter(isCovered).map((name) => (name === undefined ? 'reknit why' : `reknit why ${name}`));
+  const unasked = conditions.map((each) =>
+    each.nextOn === undefined && covered.includes(each.next ?? '') ? { ...each, next: null } : each,
+  );
+  const describe = (form: Form): readonly string[] => [
+    ...broken.map(describeSuspicion),
+    ...blames.map(describeBlame),
+    ...(subject === undefined ? [] : known.status.subjects.filter((each) => concerns(each.subject)).flatMap(describeStay)),
+    ...situation({ ...known, conditions: unasked }, { concerns, covered }, at - lastNews, form),
+  ];
+  const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
+  return {
+    at: at + (known.skewMs ?? 0),
+    ...(subject === undefined ? {} : { subject }),
+    now: describe('full'),
+    brief: describe('brief'),
+    decisions: decisions.map(decisionOnWallClock),
+    incidents: incidents.map((incident) => onWallClock(incident)),
+    conditions,
+    notices: noticesAmong(conditions),
+    ...(restraints.length > 0 && { restraints }),
+  };
+}
+
+/** Returns the other components whose failure is put down to a change of one of these. */
+const brokenBy = (changed: readonly HealthCondition[], all: readonly HealthCondition[]): readonly HealthCondition[] =>
+  problemsAmong(all).filter(
+    (each) =>
+      !changed.includes(each) &&
+      changed.some(({ kind, name }) => kind === 'component' && name === each.rootCause?.change?.component),
+  );
+
+const describeSuspicion = ({ name, rootCause }: HealthCondition): string =>
+  `a change of ${rootCause?.change?.component} is suspected of breaking ${name}`;
+
+interface Blame {
+  readonly callee: HealthCondition;
+  readonly caller: HealthCondition;
+}
+
+/** Finds the failures that are put down to one of these components, although its own condition is in order. */
+function blamesOn(named: readonly HealthCondition[], { conditions, status }: Known): readonly Blame[] {
+  const callers = problemsAmong(conditions).filter((each) => !named.includes(each));
+  return named
+    .filter(({ kind, state }) => kind === 'component' && state === 'ok')
+    .flatMap((callee) => {
+      const instances = status.subjects.filter(({ subject }) => conditionsNamed([callee], subject).length > 0);
+      return callers
+        .filter(({ rootCause }) => rootCause !== undefined && isBlamed(callee.name, instances, rootCause))
+        .map((caller) => ({ callee, caller }));
+    });
+}
+
+/** A cause may also name the instance that holds the connections or the lock of a service. */
+function isBlamed(name: string, instances: readonly SubjectStatus[], cause: RootCause): boolean {
+  const { blamed, chain = [] } = cause;
+  if (blamed?.kind === 'component' && blamed.name === name) return true;
+  if (chain.slice(1).some(({ component }) => component === name)) return true;
+  const summary = { text: cause.summary, ...codeAndValues(cause) };
+  return (
+    means(summary, 'evidence.consumer', 'evidence.lock-owner') &&
+    instances.some(({ subject }) => hasPart(summary, { text: subject }))
+  );
+}
+
+const describeBlame = ({ callee, caller }: Blame): string =>
+  `${callee.name}: ${say('component.fails-callers', { callers: caller.name }).text} (${caller.rootCause?.confidence})`;
+
+/** An instance of a lost host has its files among the reasons that hold it back. */
+const describeStay = ({ subject, files, isMovable, heldBy }: SubjectStatus): readonly string[] =>
+  isMovable && keepsHost(files) && heldBy === undefined
+    ? [`${subject} does not move, because ${sayKeptFiles(subject, files).text}`]
+    : [];
+
+const isQuiet = ({ incident, escalated, heldBy, slow }: SubjectStatus): boolean =>
+  (incident ?? escalated ?? heldBy ?? slow) === undefined;
+
+const isUneventful = ({ status, memory, at }: Known, name: string | undefined): boolean =>
+  status.subjects.some((each) => each.subject === name && each.state === 'living' && isQuiet(each)) &&
+  [...memory.incidents.values()].every((each) => each.subject !== name || isPlannedChange(each)) &&
+  restraintsIn(memory, at).every(({ scope }) => scope !== name);
+
+const restraintsOf = ({ subject, heldBy = [], coded }: SubjectStatus): NonNullable<Why['restraints']> =>
+  heldBy.map((text, at) => ({ subject, text, ...coded?.heldBy?.[at] }));
+
+type Form = 'full' | 'brief';
+
+interface Scope {
+  readonly concerns: (subject: string) => boolean;
+  /** The commands that would only repeat this answer. */
+  readonly covered: readonly string[];
+}
+
+function situation(known: Known, { concerns, covered }: Scope, quietMs: number, form: Form): string[] {
+  const { status, hasStore, conditions } = known;
+  const subjects = status.subjects.filter(({ subject }) => concerns(subject));
+  const isInOrder = ({ state }: SubjectStatus): boolean =>
+    state === 'living' || state === 'finished' || (state === 'elsewhere' && subjects.length > 1);
+  const unquiet = subjects.filter((each) => !isQuiet(each) || !isInOrder(each));
+  const restraints = restraintsOn(known, concerns);
+  const ofBackup = status.open.filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject)).map(standingOfBackup);
+  const problems = problemsAmong(conditions).filter(({ id }) => id !== BACKUP_SUBJECT || ofBackup.length === 0);
+  if (unquiet.length + ofBackup.length + problems.length > 0) {
+    const unwell = unquiet.map((each) => ({
+      ...each,
+      record: known.memory.incidents.get(each.incident ?? each.escalated ?? ''),
+    }));
+    const told =
+      form === 'brief'
+        ? [...describeBriefly(problems, unwell), ...ofBackup]
+        : [...unquiet.map((each) => standing(each, covered)), ...ofBackup, ...problems.map(describeCondition)];
+    return [...restraints, ...(hasStore ? alone(status) : []), ...told];
+  }
+  if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
+  if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
+  const databases = conditions.filter(({ roles, backup }) => (roles ?? backup) !== undefined).map(describeCondition);
+  // An examination can find a cause before enough probes have failed.
+  const suspects = known.examinations?.filter(({ rootCause }) => rootCause !== undefined).map(({ subject }) => subject) ?? [];
+  const verdict =
+    suspects.length > 0
+      ? `${suspects.join(', ')}: a cause was found, but no failure has been detected so far`
+      : `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects, known)}`;
+  return [...restraints, ...databases, verdict];
+}
+
+function describeQuiet(subjects: readonly SubjectStatus[], { isProbed }: Known): string {
+  const named = (text: string, isMeant: (each: SubjectStatus) => boolean): string[] => {
+    const names = subjects.filter(isMeant).map(({ subject }) => subject);
+    return names.length === 0 ? [] : [`${names.join(', ')} ${text}`];
+  };
+  const parts = [
+    ...named('running and answering', ({ state, subject }) => state === 'living' && isProbed(subject)),
+    ...named('running, not probed', ({ state, subject }) => state === 'living' && !isProbed(subject)),
+    ...named('finished with exit code 0', ({ state }) => state === 'finished'),
+  ];
+  return parts.join('; ') || 'everything runs on other hosts';
+}
+
+/** Without a controller, actions that need a quorum wait. This is mentioned only if something else is wrong. */
+const alone = ({ controller }: EngineStatus): string[] =>
+  controller === undefined
+    ? ['no controller is known, because the store does not serve this agent: only local restarts happen']
+    : [];
+
+/** Describes the restraints that keep the engine from acting at all. */
+function restraintsOn({ status, memory, at }: Known, concerns: (subject: string) => boolean): string[] {
+  const { killSwitch } = status;
+  const thrown =
+    killSwitch === undefined || killSwitch.state === 'absent'
+      ? []
+      : [
+          `only observing: the kill switch ${killSwitch.path} ${killSwitch.state === 'present' ? 'is present' : 'cannot be read'}`,
+        ];
+  const set = restraintsIn(memory, at).filter(({ scope }) => scope === EVERYTHING || concerns(scope));
+  const spoken = set.map((restraint) => {
+    const { scope, mode, until = at, by, command } = restraint;
+    if (command === 'pause') return describeMaintenance(restraint, at).text;
+    const what = mode === 'maintenance' ? `in maintenance for another ${formatSeconds(until - at)}` : `in mode ${mode}`;
+    return `${scope === EVERYTHING ? 'everything' : scope} is ${what}, set by ${by}`;
+  });
+  return [...thrown, ...spoken, ...(status.unsharedRestraints === undefined ? [] : [status.unsharedRestraints])];
+}
+
+const standingOfBackup = ({ id, subject, phase }: Incident): string =>
+  `${subject}: ${'reason' in phase ? phase.reason : phase.kind}; next:  reknit incident ${id}`;
+
+function standing({ subject, state, summary = state, escalated, next }: SubjectStatus, covered: readonly string[]): string {
+  const command = next ?? (escalated === undefined ? undefined : `reknit incident ${escalated}`);
+  return `${subject}: ${summary}${command === undefined || covered.includes(command) || summary.includes(command) ? '' : `; next:  ${command}`}`;
+}

@@ -1,0 +1,39 @@
+// What pages and conditions say about jobs, ordered starts and changes.
+import { expect, it } from 'vitest';
+import { nextCommand } from '../../model/src/advice.js';
+import { DISK, site } from './support/examined-programs.js';
+
+it('a channel without settings hears that a failed job has run through', async () => {
+  // The site waits until all its programs serve, which a job never does.
+  let job = '';
+  const policy = (subject: string) => (subject === job ? { oneShot: true, restart: 'never' as const } : {});
+  const { crash, pass, pages, agent } = await site({ policy, hasPlainChannel: true });
+  job = 'n1';
+  crash(1);
+  await pass(10);
+  expect(pages).toMatchObject([{ subject: 'n1' }]);
+  void agent.engine.restart('n1', { by: 'test', force: false });
+  await pass(2);
+  crash(0);
+  await pass(15);
+  expect(pages.slice(1)).toMatchObject([{ subject: 'n1', resolved: true }]);
+});
+
+it('an ordered start that does not get ready shows its cause, and is not paged within its limit', async () => {
+  const { causes, skills, pass, pages, agent, conditionOf } = await site();
+  Object.assign(skills, { isReady: (subject: string) => subject !== 'n1' });
+  void agent.engine.restart('n1', { by: 'test', force: true });
+  causes.set('n1', DISK);
+  await pass(20);
+  expect(conditionOf('n1')).toMatchObject({ expected: true, rootCause: DISK });
+  expect(pages).toEqual([]);
+});
+
+it('a page begins with its subject, and advises no restart if a change is blamed', async () => {
+  const { crash, causes, pass, pages, agent } = await site({ policy: () => ({ restart: 'never' }) });
+  causes.set('n1', { ...DISK, change: { kind: 'deploy', component: 'n1' } });
+  crash();
+  await pass(10);
+  expect(pages).toMatchObject([{ text: expect.stringMatching(/^n1: the disk/), next: 'reknit why n1' }]);
+  expect(agent.engine.incidents().map(nextCommand)).toEqual(['reknit why n1']);
+});

@@ -1,0 +1,75 @@
+export { type Account, accountAlong, accountOf, type Recorded, withCallersChanges, withChain } from './account.js';
+export { type AccountRow, accountRows, sayAbout } from './account-rows.js';
+export { describeBriefly } from './brief.js';
+export { calleesOf } from './conditions/changes.js';
+export {
+  BACKUP_ID,
+  causeChain,
+  conditionId,
+  conditionsNamed,
+  describeCondition,
+  describeHostLoss,
+  describeState,
+  type Health,
+  type HealthCondition,
+  type HostLoss,
+  healthOf,
+  type InstanceRole,
+  noticesAmong,
+  nounOf,
+  problemsAmong,
+  STORE_ID,
+  warningsAmong,
+} from './conditions/condition.js';
+export { deriveConditions, localEvidence } from './conditions/derive.js';
+export {
+  ACTIVITIES,
+  type Activity,
+  type AgentReport,
+  type Alarm,
+  type BackupEvidence,
+  type CertificateEvidence,
+  type ChangeReport,
+  type DeclarationReport,
+  type FallBackReport,
+  type HealthEvidence,
+  type HoldReport,
+  type HostEvidence,
+  type HostReport,
+  isFresh,
+  isInMaintenance,
+  isReporting,
+  type MemberAnswers,
+  type MemberEvidence,
+  type Problem,
+  type ShardsReport,
+  type StoreReport,
+  type SubjectReport,
+} from './conditions/evidence.js';
+export { isCurrent, reportOfLayout } from './conditions/keyspaces.js';
+export { type Outage, outagesAfterStop } from './conditions/outlook.js';
+export { markOf } from './conditions/revisions.js';
+export { describeRole, withRoles } from './conditions/roles.js';
+export type { Backend, FileReport, UpstreamsReport } from './conditions/upstreams-report.js';
+export { Publisher } from './incidents/publisher.js';
+export { type Chapter, chapterOf, type Mark, type Span } from './incidents/timeline.js';
+export { audienceOfConditions, joinAudiences, untoldUnder } from './pages/audience.js';
+export { type Doubt, followUpsOf, isBetterCause } from './pages/follow-ups.js';
+export { describeEffects, describeEnd, describeLosses, describeProblem, sayProblem } from './pages/page-text.js';
+export { endOf, type Notice, type PageChannel, Pager, type PageScope, withAccount } from './pages/pager.js';
+export {
+  AFTER_CAUSE_MS,
+  covers,
+  duePages,
+  type Episodes,
+  effectsOf,
+  episodeOf,
+  followEpisodes,
+  isCleared,
+  isLasting,
+  isPageable,
+  SETTLED_MS,
+} from './pages/paging.js';
+export { RefusalError, retryAfterOf } from './pages/refusal.js';
+export { isFailedJob, isGivenUp, isRunning, type Standing, standingIn, standingOf } from './standing.js';
+export { type EngineStatus, isWell, type SubjectStatus } from './status.js';

@@ -1,0 +1,54 @@
+// The words of the pages about conditions. The cause comes first, then what it breaks.
+
+import { codeAndValues, joined, type Said, say, textOf, type Wording } from '@reknit/base/codes';
+import { describeChain, sayRootCause } from '@reknit/model';
+import { accountAlong } from '../account.js';
+import { causeChain, describeHostLoss, type HealthCondition, nounOf, sayState } from '../conditions/condition.js';
+import type { Alarm } from '../conditions/evidence.js';
+
+/** The text for an incident's record, with all its parts. */
+export function sayProblem(lead: HealthCondition, effects: readonly HealthCondition[], all: readonly HealthCondition[]): Said {
+  const chain = causeChain(lead, all);
+  const lost = [...new Set([...chain, ...effects])].filter(({ loss }) => loss !== undefined);
+  const origin = chain.findLast(({ rootCause, loss }) => (rootCause ?? loss) !== undefined);
+  const state = origin === undefined || origin === lead ? undefined : sayState(origin);
+  const cause = origin?.rootCause && sayRootCause(origin.rootCause);
+  const why = state && cause ? say('term.because', { state, cause }) : (state ?? cause);
+  const own = { text: lead.reason, ...codeAndValues(lead) };
+  return say('incident.condition', {
+    state: sayState(lead),
+    reason: why === undefined ? own : joined([why, own]),
+    effects: sayEffects(effects.filter((each) => each !== origin)),
+    rest: `${describeChain(accountAlong(lead, all).rootCause)}${describeLosses(lost)}`,
+  });
+}
+
+/** The text for a further page, which has the code of its condition. */
+export const describeProblem = (lead: HealthCondition, all: readonly HealthCondition[]): Said => ({
+  code: lead.code,
+  text: sayProblem(lead, [], all).text,
+});
+
+const sayEffects = (effects: readonly HealthCondition[]): Wording =>
+  effects.length === 0 ? '' : say('term.also', { states: effects.map(sayState) });
+
+export const describeEffects = (effects: readonly HealthCondition[]): string => textOf(sayEffects(effects));
+
+export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly HealthCondition[]): string {
+  const lead = all.find(({ id }) => id === ids[0]);
+  if (lead === undefined) return `resolved: ${ids[0]} is no longer declared`;
+  if (lead.code === 'component.unprobed') return `resolved: ${nounOf(lead)} is ${lead.reason}`;
+  if (!isOutage) return `resolved: ${nounOf(lead)} is healthy again`;
+  const rest = lead.state === 'ok' ? '' : `, but is ${lead.state}: ${lead.reason}`;
+  return `resolved: ${nounOf(lead)} serves again${rest}${describeLosses(all.filter(({ id }) => ids.includes(id)))}`;
+}
+
+export const describeLosses = (hosts: readonly HealthCondition[]): string =>
+  hosts
+    .flatMap(({ name, loss }) =>
+      loss === undefined ? [] : describeHostLoss(loss).map(([label, text]) => sentence(name, label, text)),
+    )
+    .join('');
+
+const sentence = (host: string, label: string, text: string): string =>
+  label === 'affected' ? `. Host ${host} ran ${text}` : `. ${label[0]?.toUpperCase()}${label.slice(1)}: ${text}`;

@@ -1,0 +1,202 @@
+// Decides which conditions deserve a page, and when. The aim is one open page for each cause: a page names the conditions that it speaks
+// for, and covers whatever they cause. Pure.
+import type { Millis } from '@reknit/base';
+import { type ConditionKind, causeChain, type HealthCondition, problemsAmong } from '../conditions/condition.js';
+import type { Alarm } from '../conditions/evidence.js';
+
+/** Finding an outage takes up to 7 s, and its page is promised within 20 s. Most restarts are over sooner. */
+const OUTAGE_GRACE_MS: Millis = 10_000;
+
+/** How long any other condition must last. Repairs, reboots and moves get the time that they usually need. */
+const GRACE_MS: Readonly<Record<ConditionKind, Millis>> = {
+  host: 60_000,
+  certificates: 60_000,
+  proxy: 60_000,
+  agent: 300_000,
+  component: 300_000,
+  member: 300_000,
+  store: 300_000,
+  keyspace: 300_000,
+  backup: 300_000,
+  revision: 300_000,
+};
+
+/** The backup of a database has tried several times by then. That of the store opens incidents of its own. */
+const BACKUP_PROBLEM_GRACE_MS: Millis = 45_000;
+
+/** A host that hears no other for longer than this may be the last one that runs. */
+const RELAPSE_MS_MAX: Millis = 60_000;
+
+/** When a cause is over, its effects get this time to end too. */
+export const AFTER_CAUSE_MS: Millis = 10_000;
+/** A condition is over once it has stayed away this long, so that one that flaps is paged once. */
+export const SETTLED_MS: Millis = 5000;
+
+interface Episode {
+  readonly since: Millis;
+  readonly lastSeenAt: Millis;
+  /** The last time at which a page covered it. */
+  readonly coveredAt: Millis;
+}
+
+/** An outage is an episode of its own, beside that of the condition that has become one. */
+export type Episodes = ReadonlyMap<string, Episode>;
+
+/** Clients fail now, so the page does not wait for the usual grace period. */
+export const isUrgent = ({ outage, refusesWrites, failsClients }: HealthCondition): boolean =>
+  (outage ?? refusesWrites ?? failsClients) === true;
+/** A path still looks closed for a moment after an outage, so it does not continue that episode. */
+const outageKey = ({ id, failsClients, refusesWrites }: HealthCondition): string =>
+  `${id} ${failsClients && !refusesWrites ? 'clients' : 'outage'}`;
+/** A host that keeps dropping out may stay away, which is news. That loss is timed by itself. */
+const isLossInSeries = ({ kind, state, unsteady }: HealthCondition): boolean =>
+  kind === 'host' && state === 'down' && unsteady !== undefined;
+const lastingKey = (condition: HealthCondition): string => (isLossInSeries(condition) ? `${condition.id} lost` : condition.id);
+export const episodeOf = (episodes: Episodes, condition: HealthCondition): Episode | undefined =>
+  episodes.get(isUrgent(condition) ? outageKey(condition) : lastingKey(condition));
+export const isPageable = ({ state, expected }: HealthCondition): boolean => state !== 'ok' && expected !== true;
+
+export interface Situation {
+  readonly now: Millis;
+  readonly conditions: readonly HealthCondition[];
+  /** The pages that are open. */
+  readonly alarms: readonly Alarm[];
+  /** This host's own condition, if others can page for it. While it drops out, it could not agree on one page with them. */
+  readonly leftToOthers?: string | undefined;
+}
+
+/**
+ * Returns the episodes after this look at the conditions.
+ * @param fresh the pages that were not open at the last look. They cover all that they name, even if their cause has just ended.
+ */
+export function followEpisodes(before: Episodes, { now, conditions, alarms }: Situation, fresh: readonly Alarm[]): Episodes {
+  const after = new Map([...before].filter(([, { lastSeenAt }]) => now - lastSeenAt < SETTLED_MS));
+  for (const condition of conditions.filter(isPageable)) {
+    const isNamed = fresh.some((alarm) => alarm.conditions.includes(condition.id) && (alarm.isOutage || !condition.outage));
+    const isCovered = isNamed || alarms.some((alarm) => covers(alarm, condition, conditions));
+    for (const key of [condition.id, isUrgent(condition) ? outageKey(condition) : lastingKey(condition)]) {
+      const { since = now, coveredAt = Number.NEGATIVE_INFINITY } = after.get(key) ?? {};
+      after.set(key, { since, lastSeenAt: now, coveredAt: isCovered ? now : coveredAt });
+    }
+  }
+  return after;
+}
+
+/** An outage needs a page that says so. A component is covered through its present cause only, because it may have failed anew. */
+export function covers(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {
+  if (condition.outage === true && !alarm.isOutage) return false;
+  if (isLossInSeries(condition) && alarm.alertCode === 'host.unsteady-now') return false;
+  const [, ...causes] = causeChain(condition, all);
+  if (alarm.conditions[0] === condition.id) return true;
+  if (condition.kind !== 'component' && alarm.conditions.includes(condition.id)) return true;
+  // A dependency that still serves is covered while it explains what the page is about.
+  const isBlamed = all.some(
+    ({ id, causedBy, rootCause }) => causedBy === condition.id && rootCause && alarm.conditions.includes(id),
+  );
+  if (isBlamed && !isUrgent(condition) && alarm.conditions.includes(condition.id)) return true;
+  if (sharesRoot(alarm, condition, all)) return true;
+  const isLostStore = condition.kind === 'store' && condition.outage === true;
+  return !isLostStore && causes.some(({ id }) => alarm.conditions.includes(id));
+}
+
+/** The failure that the page is about was traced to this condition, or to its cause. */
+function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {
+  const lead = all.find(({ id }) => id === alarm.conditions[0]);
+  if (lead?.rootCause?.sharedKey === causeOf(condition, all)) return true;
+  if (condition.closedLinks?.every((link) => lead?.closedLinks?.includes(link))) return true;
+  // The lost host that has taken the store's majority may have had its own page before, and is then not named in this one.
+  if (lead?.kind === 'store' && lead.outage && condition.kind === 'component' && causeOf(lead, all) === causeOf(condition, all))
+    return true;
+  if (lead && outsideServiceOf(lead) !== undefined) return causeOf(lead, all) === causeOf(condition, all);
+  if (lead?.rootCause?.chain === undefined || lead.causedBy === undefined || condition.kind !== 'component') return false;
+  return lead.rootCause.name === condition.rootCause?.name && causeOf(lead, all) === causeOf(condition, all);
+}
+
+/** Returns the conditions of each page that is due. The first one leads: the page is about it, and ends with it. */
+export function duePages(episodes: Episodes, situation: Situation): readonly (readonly HealthCondition[])[] {
+  const { now, conditions, alarms } = situation;
+  const open = problemsAmong(conditions)
+    .filter(isPageable)
+    .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
+  const isDue = (condition: HealthCondition): boolean =>
+    hasLasted(episodes.get(lastingKey(condition)), graceOf(condition), now) ||
+    (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
+  const causes = new Set(
+    open
+      .filter((each) => isDue(each) && !isLeftToOthers(each, episodes, situation))
+      .map((condition) => causeOf(condition, conditions)),
+  );
+  return [...causes].map((cause) => {
+    const group = open.filter((condition) => causeOf(condition, conditions) === cause);
+    // A store that still serves is left out, so that its loss is news later.
+    const named = group.filter(({ kind, outage }) => kind !== 'store' || outage === true);
+    const lostStore = named.filter(({ kind }) => kind === 'store');
+    const members = lostStore.length === 0 ? [] : open.filter(({ kind }) => kind === 'member');
+    return named.length === 0 ? group : [...new Set([...lostStore, ...named, ...members])];
+  });
+}
+
+/** The other hosts page for this one if it keeps dropping out. That speaks for what it sees whenever it is cut off again. */
+function isLeftToOthers(condition: HealthCondition, episodes: Episodes, situation: Situation): boolean {
+  const { now, conditions, alarms, leftToOthers: own } = situation;
+  if (conditions.find(({ id }) => id === own)?.unsteady === undefined) return false;
+  if (condition.failsClients && causeChain(condition, conditions).some(({ id }) => id === own)) return true;
+  const isCutOff = conditions.every(({ kind, id, state }) => kind !== 'host' || id === own || state === 'down');
+  const isPaged = alarms.some((alarm) => alarm.conditions.includes(own!));
+  const since = episodes.get(conditions.find(({ kind, id }) => kind === 'host' && id !== own)?.id ?? '')?.since ?? now;
+  return isCutOff && isPaged && now - since < RELAPSE_MS_MAX && causeOf(condition, conditions) === 'host';
+}
+
+function graceOf({ kind, name, backup, keepsCrashing, roles }: HealthCondition): Millis {
+  // Each write that the primary takes meanwhile makes the choice between the copies dearer.
+  if (roles?.some(({ isKept }) => isKept)) return OUTAGE_GRACE_MS;
+  if (keepsCrashing) return 0;
+  // A fall-back does not end by itself.
+  if (kind === 'revision' && name !== 'fleet') return 0;
+  return backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[kind];
+}
+
+const hasLasted = (episode: Episode | undefined, graceMs: Millis, now: Millis): boolean =>
+  episode !== undefined && now - episode.since >= graceMs && now - episode.coveredAt >= AFTER_CAUSE_MS;
+
+/** Components that fail on one service outside the fleet have one cause. A variable's name may stand for another address in each. */
+function outsideServiceOf({ rootCause }: HealthCondition): string | undefined {
+  const { confidence, blamed, name } = rootCause ?? {};
+  return confidence === 'confirmed' && blamed?.kind === 'address' && /^[\w.:[\]-]+$/.test(blamed.name)
+    ? `${name} ${blamed.name}`
+    : undefined;
+}
+
+/** Hosts that are lost together have one cause, such as a cut. So have certificates, proxies or agents that fail together. */
+function causeOf(condition: HealthCondition, all: readonly HealthCondition[]): string {
+  const root = causeChain(condition, all).at(-1) ?? condition;
+  if (['host', 'certificates', 'proxy', 'agent'].includes(root.kind)) return root.kind;
+  if (root.closedLinks !== undefined) return root.closedLinks.join();
+  // The cause in a dependency that passes its probes is known only to its callers.
+  const found = root.rootCause ?? all.find(({ causedBy, rootCause }) => causedBy === root.id && rootCause?.chain)?.rootCause;
+  return found?.sharedKey ?? outsideServiceOf(root) ?? root.id;
+}
+
+/** Whether it has lasted as long as an outage must before it is paged. */
+export const isLasting = (condition: HealthCondition, episodes: Episodes, now: Millis): boolean =>
+  isPageable(condition) && now - (episodeOf(episodes, condition)?.since ?? now) >= OUTAGE_GRACE_MS;
+
+/** Returns the other components that a page about this one speaks for. */
+export function effectsOf(own: HealthCondition | undefined, all: readonly HealthCondition[]): readonly HealthCondition[] {
+  if (own?.kind !== 'component') return [];
+  const isAlike = (each: HealthCondition): boolean =>
+    own.rootCause !== undefined && isPageable(each) && each.id !== own.causedBy && causeOf(each, all) === causeOf(own, all);
+  return all.filter((each) => each !== own && each.kind === 'component' && (each.causedBy === own.id || isAlike(each)));
+}
+
+/**
+ * Whether what a page reported is gone at this moment.
+ * @param isComplete all hosts report, so a condition that is absent is no longer declared
+ */
+export function isCleared(alarm: Alarm, conditions: readonly HealthCondition[], isComplete: boolean): boolean {
+  const lead = conditions.find(({ id }) => id === alarm.conditions[0]);
+  if (lead === undefined) return isComplete;
+  // A relapse continues the page. One about an outage or a plan must not go on for long once that is over.
+  if (lead.unsteady === 'now' || (lead.unsteady === 'lately' && !alarm.isOutage && alarm.subject === lead.id)) return false;
+  return alarm.isOutage ? lead.state === 'ok' || lead.state === 'degraded' : lead.state === 'ok';
+}

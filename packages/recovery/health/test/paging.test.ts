@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { conditionOf } from '../src/conditions/condition.js';
+import { AFTER_CAUSE_MS, duePages, followEpisodes } from '../src/pages/paging.js';
+
+it('a service that a page has named gets its time to recover, although the store was back at the next look', () => {
+  const down = { state: 'down', reason: '', evidenceAt: 0, outage: true } as const;
+  const lost = [conditionOf('store', 'store', down), conditionOf('component', 'web', { ...down, causedBy: 'store' })];
+  const conditions = [
+    conditionOf('store', 'store', { state: 'ok', reason: '', evidenceAt: 0 }),
+    conditionOf('component', 'web', down),
+  ];
+  const alarms = [
+    { incident: 'i', subject: 'store', conditions: ['store', 'component/web'], isOutage: true, stage: 'sent' },
+  ] as const;
+  let episodes = followEpisodes(new Map(), { now: 0, conditions: lost, alarms: [] }, []);
+  for (let now = 1000; now <= 10_000; now += 1000) episodes = followEpisodes(episodes, { now, conditions: lost, alarms: [] }, []);
+  episodes = followEpisodes(episodes, { now: 10_500, conditions, alarms }, alarms);
+  const dueAt = (now: number) => duePages(episodes, { now, conditions, alarms }).map(([lead]) => lead.id);
+  expect([dueAt(10_500), dueAt(10_500 + AFTER_CAUSE_MS)]).toEqual([[], ['component/web']]);
+});
