@@ -21,7 +21,7 @@ const contains = (path: string, pattern: RegExp): boolean => pattern.test(readFi
 
 /** The tests of these packages keep to their own memory and files. A browser needs real time. */
 const PURE =
-  /^packages\/(base|consensus|etcd-api|failure-detector|hashring|mvcc|recovery|simulator|store|wal)\/(?!.*\/browser\/)/;
+  /^packages\/(base|etcd-api|failure-detector|hashring|recovery|simulator|store(?!\/(?:backup|etcd-snapshot|grpc)))\/(?!.*\/browser\/)/;
 
 /** A file that changes what belongs to its whole process gets a process of its own, unless each-file.ts undoes the change. */
 const CHANGES_PROCESS =

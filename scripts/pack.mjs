@@ -1,9 +1,11 @@
 // Packs what the `reknit` command runs: each program with all its modules into a bundle. packages/cli/src/packed.ts decides at each start
 // whether that bundle may run. Does nothing when nothing has changed since the last time.
+
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
+import { packageFolders } from '../packages/cli/bin/package-folders.mjs';
 import { isCurrent } from '../packages/cli/dist/packed.js';
 import { lazyHttp } from './package/lazy-http.mjs';
 
@@ -34,8 +36,8 @@ const ownPlaces = {
 
 /** Files that are written anew whenever something is compiled, installed, or packed in another way; with the time of each. */
 function witnesses() {
-  const compiled = readdirSync(packages).flatMap((name) => {
-    const dist = join(packages, name, 'dist');
+  const compiled = packageFolders(join(packages, '..')).flatMap((folder) => {
+    const dist = join(packages, '..', folder, 'dist');
     return readdirSync(dist)
       .filter((file) => file.startsWith('.tsbuildinfo'))
       .map((file) => join(dist, file));

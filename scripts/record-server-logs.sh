@@ -6,7 +6,7 @@ set -euo pipefail
 
 # Namespaces keep the machine's name and paths out of the logs, and end every server with the script.
 [ $$ = 1 ] || exec unshare --net --uts --ipc --pid --mount-proc --kill-child bash "$0" "$@"
-fixtures=$(realpath "$(dirname "$0")/../packages/drivers/test")/server-logs
+fixtures=$(realpath "$(dirname "$0")/../packages/drivers/examine/test")/server-logs
 mkdir -p "$fixtures"
 hostname localhost
 ip link set lo up

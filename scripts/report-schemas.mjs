@@ -1,20 +1,20 @@
 // Generates the schemas with which an agent checks the reports of others, from the types of `recovery`. The types lead, because the
 // published declarations cannot refer to valibot. A field that is added later must be optional, because older agents do not send it.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { parseAst } from 'rolldown/parseAst';
 
 const GENERATED = new URL('../packages/host/src/generated/', import.meta.url);
-const RECOVERY = new URL('../packages/recovery/src/', import.meta.url);
+const RECOVERY = new URL('../packages/recovery/', import.meta.url);
 
 /** `roots` get a schema, and so do all types that they refer to. `given` are types with limits, and those from elsewhere. */
 const FILES = {
   'reports.ts': {
     roots: [
-      ['HostReport', 'report/health/evidence.ts', '@reknit/recovery'],
-      ['MemberEvidence', 'report/health/evidence.ts', '@reknit/recovery'],
-      ['UpstreamsMemory', 'fleet/upstreams/contract.ts', '@reknit/recovery'],
-      ['Testimony', 'diagnose/chain/testimony.ts', '@reknit/diagnosis/causes'],
+      ['HostReport', 'health/src/conditions/evidence.ts', '@reknit/health'],
+      ['MemberEvidence', 'health/src/conditions/evidence.ts', '@reknit/health'],
+      ['UpstreamsMemory', 'fleet/src/upstreams/contract.ts', '@reknit/fleet'],
+      ['Testimony', 'diagnosis/src/diagnose/chain/testimony.ts', '@reknit/diagnosis/causes'],
     ],
     given: {
       Name: 'text',
@@ -36,7 +36,7 @@ const FILES = {
   },
   // These also document `--json`, so their fields have descriptions and no limits.
   'causes.ts': {
-    roots: ['RootCause', 'SubjectNotice', 'HistorySample', 'BaseFact'].map((name) => [name, 'model/root-cause.ts']),
+    roots: ['RootCause', 'SubjectNotice', 'HistorySample', 'BaseFact'].map((name) => [name, 'model/src/root-cause.ts']),
     given: { Name: 'v.string()', Coded: 'v.object(CODED)' },
     imports: ["import { CODED, described, list } from '../agent/commands/fields.js';"],
     isDescribed: true,
@@ -46,7 +46,19 @@ const KEYWORDS = { TSStringKeyword: 'v.string()', TSNumberKeyword: 'v.number()',
 
 const statementsByFile = new Map();
 
-/** Finds a type or a constant, and follows relative imports. */
+/** Returns undefined for a module outside the recovery engine. */
+function fileOf(module, importer) {
+  if (module.startsWith('.')) return new URL(module.replace(/\.js$/, '.ts'), importer);
+  const [, name, entry] = module.split('/');
+  const home = new URL(`${name}/`, RECOVERY);
+  if (!existsSync(home)) return undefined;
+  return new URL(
+    JSON.parse(readFileSync(new URL('package.json', home), 'utf8')).exports[entry ? `./${entry}` : '.'].source,
+    home,
+  );
+}
+
+/** Finds a type or a constant, and follows its imports. */
 function declarationOf(name, file) {
   if (!statementsByFile.has(file.href))
     statementsByFile.set(file.href, parseAst(readFileSync(file, 'utf8'), { lang: 'ts' }).body);
@@ -54,8 +66,9 @@ function declarationOf(name, file) {
     const declared = statement.declaration ?? statement;
     const node = declared.declarations?.[0] ?? declared;
     if (node.id?.name === name) return { node, file };
-    if (node.source?.value.startsWith('.') && node.specifiers.some(({ local }) => local.name === name))
-      return declarationOf(name, new URL(node.source.value.replace(/\.js$/, '.ts'), file));
+    const specifier = node.source && node.specifiers?.find(({ local, exported = local }) => exported.name === name);
+    const source = specifier && fileOf(node.source.value, file);
+    if (source) return declarationOf((specifier.imported ?? specifier.local).name, source);
   }
   throw new Error(`${file.pathname} takes the type ${name} from another package; add it to "given"`);
 }

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 
-/** @typedef {import('@reknit/recovery').FaultClass} FaultClass */
+/** @typedef {import('@reknit/diagnosis').FaultClass} FaultClass */
 
 const BEGIN = '<!--docs:runbooks-->';
 const END = '<!--/docs:runbooks-->';
@@ -57,7 +57,7 @@ export function renderCauses(causes) {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  const { CATALOGUE } = await import('@reknit/recovery');
+  const { CATALOGUE } = await import('@reknit/diagnosis');
   for (const fault of CATALOGUE) {
     const file = pageOf(fault.name);
     writeFileSync(file, withClass(readFileSync(file, 'utf8'), fault));

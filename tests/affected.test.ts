@@ -34,8 +34,11 @@ test.each([
 
 describe('the slow tests near a change', () => {
   const [BACKUP, PROBES] = ['tests/peers/postgres-backup.test.ts', 'tests/peers/postgres-probes.test.ts'];
-  const [STOP, COPIES] = ['packages/drivers/test/slow/stop.test.ts', 'packages/drivers/test/slow/copies.test.ts'];
-  const [SEEDS, STORE] = ['packages/simulator/test/slow/seeds.test.ts', 'packages/store/test/slow/backup.test.ts'];
+  const [STOP, COPIES] = [
+    'packages/drivers/postgres/test/slow/stop.test.ts',
+    'packages/drivers/postgres/test/slow/copies.test.ts',
+  ];
+  const [SEEDS, STORE] = ['packages/simulator/test/slow/seeds.test.ts', 'packages/store/store/test/slow/backup.test.ts'];
   const tree: Readonly<Record<string, string>> = {
     'packages/simulator/package.json': JSON.stringify({ dependencies: { '@reknit/store': '*' } }),
     [STOP]: '',
@@ -50,8 +53,8 @@ describe('the slow tests near a change', () => {
     nearestTests({ tests: files.slice(1), changed, files, read: (file) => tree[file] });
 
   test.each([
-    ['packages/drivers/src/postgres/backups/restore.ts', [BACKUP, COPIES, STOP, PROBES]],
-    ['packages/store/src/index.ts', [SEEDS, STORE]],
+    ['packages/drivers/postgres/src/backups/restore.ts', [COPIES, STOP, BACKUP, PROBES]],
+    ['packages/store/store/src/index.ts', [SEEDS, STORE]],
     ['tests/support/servers.ts', [PROBES]],
     ['docs/backup.md', []],
     ['tests/e2e/deleted.test.ts', []],
@@ -60,7 +63,7 @@ describe('the slow tests near a change', () => {
   });
 
   test('begin with the changed tests, and each kind has its own limit', () => {
-    const tests = nearest('packages/drivers/src/postgres/backup.ts', STORE, PROBES);
+    const tests = nearest('packages/drivers/postgres/src/backup.ts', STORE, PROBES);
     expect(limitTests(tests, { inPackages: 2, spanning: 1 })).toEqual([STORE, COPIES, PROBES]);
   });
 });

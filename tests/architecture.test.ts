@@ -1,8 +1,10 @@
 // These tests enforce what neither the compiler nor the linter knows: the floors of the packages, that only the outermost ones choose
 // the platform, and that no files import each other in a cycle, even for types alone. purity.test.ts covers the linter's rules.
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
+import { PACKAGE_FOLDER, packageFolders } from '../packages/cli/bin/package-folders.mjs';
 
 const root = join(import.meta.dirname, '..');
 const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8');
@@ -12,10 +14,9 @@ const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8');
  * where: the page is the rule, so the two cannot differ.
  */
 const floors: ReadonlyMap<string, number> = new Map(
-  [...architecture.matchAll(/^\| (\d) \| `([\w-]+)`(?: \(published as `(\w+)`\))?/gm)].map(([, floor, name, published]) => [
-    published ?? name!,
-    Number(floor),
-  ]),
+  [...architecture.matchAll(/^\| (\d+) \| `(?:\w+\/)?([\w-]+)`(?: \(published as `(\w+)`\))?/gm)].map(
+    ([, floor, name, published]) => [published ?? name!, Number(floor)],
+  ),
 );
 /** Entry points that touch the platform; only the outermost packages choose them. */
 const platformEntries = ['runtime/node', 'mvcc/lmdb', 'mvcc/copy-thread', 'grpc/node', 'grpc/node-http2', 'grpc/framed'];
@@ -69,7 +70,7 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
     if (!all.find((one) => one.name === name)?.exports.includes(`.${entry ?? ''}`)) return 'is no public entry point';
     if (platformEntries.includes(`${name}${entry}`) && !outermost.includes(owner.name) && !isProgram(source))
       return 'chooses the platform below the host';
-    if (target === '@reknit/runtime/proc' && owner.name !== 'drivers') return 'is for the drivers only';
+    if (target === '@reknit/runtime/proc' && !source.path.startsWith('packages/drivers/')) return 'is for the drivers only';
     return undefined;
   };
   return files.flatMap((source) =>
@@ -80,25 +81,8 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
   );
 }
 
-const escapes = (path: string, target: string): boolean =>
-  !join(path, '..', target).startsWith(path.split('/').slice(0, 3).join('/'));
-
-const RECOVERY = 'packages/recovery/src/';
-/** The folders of the recovery engine as ARCHITECTURE.md orders them, followed by its entry point. */
-const recoveryOrder: readonly string[] = [
-  ...[...architecture.matchAll(/^\| `recovery\/(\w+)` \|/gm)].map(([, folder]) => folder!),
-  'index',
-];
-const recoveryFolderOf = (path: string): string => path.slice(RECOVERY.length).split(/[/.]/)[0]!;
-
-function importsOfLaterFolders(files: readonly Source[]): readonly string[] {
-  const rankOf = (path: string): number => recoveryOrder.indexOf(recoveryFolderOf(path));
-  return files.flatMap(({ path, text }) =>
-    importsOf(text)
-      .filter((target) => target.startsWith('.') && rankOf(join(path, '..', target)) > rankOf(path))
-      .map((target) => `${path} imports ${target}`),
-  );
-}
+const homeOf = (path: string): string | undefined => PACKAGE_FOLDER.exec(path)?.[0];
+const escapes = (path: string, target: string): boolean => !join(path, '..', target).startsWith(`${homeOf(path)}/src/`);
 
 /** Returns a path for each import that closes a cycle. Imports of types count too. */
 function cycles(files: readonly Source[]): readonly string[] {
@@ -132,12 +116,12 @@ const readJson = <T>(path: string): T => JSON.parse(readFileSync(path, 'utf8'));
 const manifestOf = (folder: string): Manifest => readJson<Manifest>(join(folder, 'package.json'));
 
 /** A reference may lead to a project inside a package: its adapter folder. */
-const packageFolderOf = (path: string): string => join(root, ...relative(root, path).split('/').slice(0, 2));
+const packageFolderOf = (path: string): string => join(root, homeOf(`${relative(root, path)}/`)!);
 
-const folders = readdirSync(join(root, 'packages')).filter((name) => existsSync(join(root, 'packages', name, 'package.json')));
+const folders = packageFolders(root);
 
-const packages: readonly Package[] = folders.map((name) => {
-  const folder = join(root, 'packages', name);
+const packages: readonly Package[] = folders.map((home) => {
+  const folder = join(root, home);
   const manifest = manifestOf(folder);
   const { references = [] } = readJson<{ references?: { path: string }[] }>(join(folder, 'tsconfig.json'));
   return {
@@ -150,10 +134,10 @@ const packages: readonly Package[] = folders.map((name) => {
   };
 });
 
-const sources: readonly Source[] = folders.flatMap((name, at) =>
-  readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
+const sources: readonly Source[] = folders.flatMap((home, at) =>
+  readdirSync(join(root, home, 'src'), { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.tsx?$/.test(file))
-    .map((file) => join('packages', name, 'src', file))
+    .map((file) => join(home, 'src', file))
     .map((path) => ({ package: packages[at]!.name, path, text: readFileSync(join(root, path), 'utf8') })),
 );
 
@@ -172,18 +156,10 @@ test('no sources import each other in a cycle, not even for types', () => {
   expect(cycles(files)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
 });
 
-test('each folder of the recovery engine is listed, and imports only from earlier ones, even for types', () => {
-  const files = sources.filter(({ path }) => path.startsWith(RECOVERY));
-  expect(new Set(files.map(({ path }) => recoveryFolderOf(path)))).toEqual(new Set(recoveryOrder));
-  expect(importsOfLaterFolders(files)).toEqual([]);
-  const path = `${RECOVERY}detect/a.ts`;
-  const text = "import { b } from '../model/b.js';\nimport type { C } from '../diagnose/c.js';";
-  expect(importsOfLaterFolders([{ package: 'recovery', path, text }])).toEqual([`${path} imports ../diagnose/c.js`]);
-});
-
 test('drivers open and change the files of other users only through guarded-fs.ts', () => {
   // These work in /proc, in /sys, or on files of the agent itself.
-  const ofAgent = /\/(cgroup-limits|cgroups|command-output|listeners|proc-table|module-main|descriptors|examiner)\.ts$/;
+  const ofAgent =
+    /\/(proc-inspect|cgroup-limits|cgroups|command-output|listeners|proc-table|module-main|descriptors|examiner)\.ts$/;
   const harmless = /^(type \w+|constants|(access|exists|f?stat|statfs|readlink|close|read|ftruncate)(Sync)?)$/;
   const namesFrom = (text: string, module: string): readonly string[] =>
     [...text.matchAll(new RegExp(`^import (?!type)([^;]+) from '${module}'`, 'gm'))].flatMap(
@@ -192,18 +168,19 @@ test('drivers open and change the files of other users only through guarded-fs.t
   const raw = sources
     .filter(
       ({ path }) =>
-        /drivers\/src\/(postgres|redis|process|probes|kinds|examine)\/|\/(logs\/log-file|bundle\/collection)\.ts/.test(path) &&
-        !ofAgent.test(path),
+        /drivers\/(postgres|redis|databases|launch|kinds|examine|\w+\/src\/(process|processes|probes|kinds))\/|\/(logs\/log-file|bundle\/collection)\.ts/.test(
+          path,
+        ) && !ofAgent.test(path),
     )
     .flatMap(({ path, text }) => {
-      const ofProc = /\/(postgres|redis)\//.test(path) ? namesFrom(text, '\\S+/proc-table.js') : [];
+      const ofProc = /\/(postgres|redis)\//.test(path) ? namesFrom(text, '@reknit/linux') : [];
       return [
         ...namesFrom(text, 'node:fs(?:/promises)?').filter((name) => !harmless.test(name)),
         ...ofProc.filter((name) => /^(readText|listDirectory)/.test(name)),
       ].map((name) => `${path}: ${name}`);
     });
   // The rotation passes it only open files.
-  expect(raw).toEqual(['packages/drivers/src/process/rotate.ts: writeFile']);
+  expect(raw).toEqual(['packages/drivers/programs/src/process/rotate.ts: writeFile']);
 });
 
 test('no source imports the rig, so it is not published', () => {
@@ -218,11 +195,11 @@ test('no source switches a rule of purity off', () => {
 
 test('each rule of the floors can be broken', () => {
   const entry = { exports: ['.'], references: [] as string[] };
-  const store: Package = { ...entry, name: 'store', dependencies: ['runtime', 'recovery'], references: ['runtime', 'wal'] };
+  const store: Package = { ...entry, name: 'store', dependencies: ['runtime', 'engine'], references: ['runtime', 'wal'] };
   const runtime: Package = { ...entry, name: 'runtime', dependencies: ['wal'], exports: ['.', './node'] };
   expect(layering([store, runtime, { ...entry, name: 'cellar', dependencies: [] }])).toEqual([
-    'store must not depend on recovery',
-    'tsconfig of store lacks a reference to recovery',
+    'store must not depend on engine',
+    'tsconfig of store lacks a reference to engine',
     'package.json of store lacks a dependency on wal',
     'runtime must not depend on wal',
     'tsconfig of runtime lacks a reference to wal',
@@ -231,11 +208,11 @@ test('each rule of the floors can be broken', () => {
   const text = ['../../wal/src/x.js', '@reknit/wal', '@reknit/runtime/src/clock.js', '@reknit/runtime/node', './fine.js']
     .map((target) => `import {\n  a,\n} from '${target}';\n`)
     .join('');
-  expect(forbiddenImports([{ package: 'store', path: 'packages/store/src/a.ts', text }], [store, runtime])).toEqual([
-    'packages/store/src/a.ts imports ../../wal/src/x.js: leaves its package',
-    'packages/store/src/a.ts imports @reknit/wal: is not among its dependencies',
-    'packages/store/src/a.ts imports @reknit/runtime/src/clock.js: is no public entry point',
-    'packages/store/src/a.ts imports @reknit/runtime/node: chooses the platform below the host',
+  expect(forbiddenImports([{ package: 'store', path: 'packages/store/store/src/a.ts', text }], [store, runtime])).toEqual([
+    'packages/store/store/src/a.ts imports ../../wal/src/x.js: leaves its package',
+    'packages/store/store/src/a.ts imports @reknit/wal: is not among its dependencies',
+    'packages/store/store/src/a.ts imports @reknit/runtime/src/clock.js: is no public entry point',
+    'packages/store/store/src/a.ts imports @reknit/runtime/node: chooses the platform below the host',
   ]);
 });
 

@@ -1,14 +1,16 @@
 // No decision may depend on one of Reknit's own sentences. This finds the sources that search a text for words which a source writes.
 // Decide by a code instead; see packages/base/src/codes.
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { packageFolders } from '../packages/cli/bin/package-folders.mjs';
 
-const packages = join(import.meta.dirname, '../packages');
+const root = join(import.meta.dirname, '..');
 
 /** These hold the texts of older versions, read logs and the output of other programs, or are checkers. */
 const EXEMPT =
-  /codes\/old-texts|member-refusals|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^(simulator|drill|lab|etcd-api)\//;
+  /codes\/old-texts|member-refusals|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^packages\/(simulator|drill|lab|etcd-api)\//;
 /** The words of etcd and of other programs, which Reknit also writes or quotes. */
 const FOREIGN: readonly string[] = [
   ...[
@@ -47,12 +49,10 @@ function sentencesMatchedIn(files: Readonly<Record<string, string>>): readonly s
 }
 
 test('no source searches a text for words that Reknit itself writes', () => {
-  const paths = readdirSync(packages)
-    .flatMap((name) => readdirSync(join(packages, name, 'src'), { recursive: true }).map((file) => `${name}/src/${file}`))
+  const paths = packageFolders(root)
+    .flatMap((home) => readdirSync(join(root, home, 'src'), { recursive: true }).map((file) => `${home}/src/${file}`))
     .filter((path) => path.endsWith('.ts') && !EXEMPT.test(path));
-  expect(sentencesMatchedIn(Object.fromEntries(paths.map((path) => [path, readFileSync(join(packages, path), 'utf8')])))).toEqual(
-    [],
-  );
+  expect(sentencesMatchedIn(Object.fromEntries(paths.map((path) => [path, readFileSync(join(root, path), 'utf8')])))).toEqual([]);
 });
 
 test.each(["why.includes('under way')", 'if (/busy|under way/.test(why))', "error.message === 'under way'"])(

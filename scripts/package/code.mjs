@@ -1,8 +1,10 @@
 // Bundles the library, the command and all that they import into one flat directory of modules. Only the dependencies and peers of
 // the root package.json stay outside.
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { build } from 'rolldown';
+import { packageFolders } from '../../packages/cli/bin/package-folders.mjs';
 import { ENTRY_POINTS } from './entry-points.mjs';
 import { lazyHttp } from './lazy-http.mjs';
 import { relativePath } from './paths.mjs';
@@ -42,10 +44,10 @@ const manifestIn = (directory) => JSON.parse(readFileSync(join(directory, 'packa
 function requireSameVersions(root, version, dependencies) {
   if (manifestIn(join(root, 'packages/cli')).version !== version)
     throw new Error('package.json and packages/cli differ in version');
-  for (const workspace of readdirSync(join(root, 'packages')))
-    for (const [name, wanted] of Object.entries(manifestIn(join(root, 'packages', workspace)).dependencies ?? {}))
+  for (const workspace of packageFolders(root))
+    for (const [name, wanted] of Object.entries(manifestIn(join(root, workspace)).dependencies ?? {}))
       if (name in dependencies && dependencies[name] !== wanted)
-        throw new Error(`packages/${workspace} uses ${name} ${wanted}; write the same version into package.json`);
+        throw new Error(`${workspace} uses ${name} ${wanted}; write the same version into package.json`);
 }
 
 const isOurs = (root, id) => id.startsWith(join(root, 'packages/')) && !relativePath(root, id).includes('node_modules/');

@@ -1,6 +1,8 @@
 // Copies the declaration files that the library's entry points reach, and turns imports of workspace packages into relative ones.
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { packageFolders } from '../../packages/cli/bin/package-folders.mjs';
 import { ENTRY_POINTS } from './entry-points.mjs';
 import { relativePath } from './paths.mjs';
 
@@ -15,7 +17,7 @@ export function copyTypes(root, output) {
   const files = new Set(entries);
   for (const file of files) {
     const text = readFileSync(file, 'utf8').replace(IMPORT, (whole, from, _quote, named, call, _other, called) => {
-      const target = declarationOf(named ?? called, file, packages);
+      const target = declarationOf(named ?? called, file, root);
       if (target === undefined) return whole;
       files.add(target);
       return `${from ?? call}'./${relativePath(dirname(copyOf(file)), copyOf(target)).replace(/\.d\.ts$/, '.js')}'`;
@@ -28,12 +30,16 @@ export function copyTypes(root, output) {
 }
 
 /** Returns undefined for a module of Node.js. */
-function declarationOf(specifier, importer, packages) {
+function declarationOf(specifier, importer, root) {
   if (specifier.startsWith('node:')) return undefined;
   if (specifier.startsWith('.')) return join(dirname(importer), specifier.replace(/\.js$/, '.d.ts'));
   const [, name, subpath = ''] = /^@reknit\/([^/]+)(\/.+)?$/.exec(specifier) ?? [];
   if (name === undefined)
     throw new Error(`${importer} exposes types of "${specifier}", which users do not install; declare the type in our own code`);
-  const { exports } = JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8'));
-  return join(packages, name, exports[`.${subpath}`].default.replace(/\.js$/, '.d.ts'));
+  const home = join(
+    root,
+    packageFolders(root).find((folder) => folder.endsWith(`/${name}`)),
+  );
+  const { exports } = JSON.parse(readFileSync(join(home, 'package.json'), 'utf8'));
+  return join(home, exports[`.${subpath}`].default.replace(/\.js$/, '.d.ts'));
 }

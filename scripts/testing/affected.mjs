@@ -1,6 +1,8 @@
 // Finds the test files that a change can affect. A file depends on every module or file that it names in a string, so the graph
 // includes the scripts, threads and commands that tests start.
+
 import { posix } from 'node:path';
+import { PACKAGE_FOLDER } from '../../packages/cli/bin/package-folders.mjs';
 import { isTest } from './test-files.mjs';
 
 const { basename, dirname, join } = posix;
@@ -16,7 +18,7 @@ const BROWSER = 'tests/support/browser.ts';
 
 /** The sources of names such as `@reknit/runtime/node`. */
 function entryPoints(files, read) {
-  const manifests = files.filter((file) => /^packages\/[^/]+\/package\.json$/.test(file));
+  const manifests = files.filter((file) => file === `${PACKAGE_FOLDER.exec(file)}/package.json`);
   return new Map(
     manifests.flatMap((file) => {
       const { name, exports = {} } = JSON.parse(read(file));
@@ -52,9 +54,10 @@ export function usersByPath({ files, read }) {
 function readersOf(path, files, read) {
   if (PAGE.test(path)) return [BROWSER];
   if (/\.tsx?$/.test(path)) return [];
-  const home = /^packages\/[^/]+\//.exec(path)?.[0];
+  const home = PACKAGE_FOLDER.exec(path)?.[0];
   const words = [basename(path).replace(CODE, ''), /^examples\/[^/]+/.exec(path)?.[0] ?? path];
-  const isReader = (file) => (home !== undefined && file.startsWith(home)) || words.some((word) => read(file).includes(word));
+  const isReader = (file) =>
+    (home !== undefined && file.startsWith(`${home}/`)) || words.some((word) => read(file).includes(word));
   return files.filter((file) => /(^|\/)tests?\//.test(file) && CODE.test(file) && isReader(file));
 }
 

@@ -1,10 +1,10 @@
 // Finds the slow tests of what has changed, by their place, their name and their imports. Nearly every slow test starts the whole
 // product, so `affectedTests` would choose them all.
+import { PACKAGE_FOLDER } from '../../packages/cli/bin/package-folders.mjs';
 import { usersByPath } from './affected.mjs';
 import { isTest } from './test-files.mjs';
 
 const CODE = /\.(tsx?|[mc]?js)$/;
-const SIMULATOR = 'packages/simulator/';
 /** These say where a file is, and not what it is about. */
 const PLACES = new Set([
   'packages',
@@ -21,7 +21,7 @@ const PLACES = new Set([
   'index',
 ]);
 
-const packageOf = (path) => /^(packages\/[^/]+|bench)\//.exec(path)?.[0];
+const packageOf = (path) => (path.startsWith('bench/') ? 'bench' : PACKAGE_FOLDER.exec(path)?.[0].split('/').at(-1));
 const wordsOf = (text) => (text.match(/[a-z0-9]+/g) ?? []).map((word) => word.replace(/ies$/, 'y').replace(/s$/, ''));
 
 /** Returns the words of each folder's name and of the file's. */
@@ -36,11 +36,14 @@ const namesOf = (path) =>
 function describeTest(test, read) {
   const home = packageOf(test);
   const words = new Set(namesOf(test).flatMap((name) => [...name]));
-  // The simulator's tests are also the tests of the packages that it runs.
-  const subjects = home === SIMULATOR ? read(`${home}package.json`).match(/(?<="@reknit\/)[\w-]+/g) : [];
+  const folder = PACKAGE_FOLDER.exec(test)?.[0];
+  const used = (folder && read(`${folder}/package.json`)?.match(/(?<="@reknit\/)[\w-]+/g)) ?? [];
+  // The simulator's tests are also named after the packages that it runs.
+  const subjects = home === 'simulator' ? used : [];
   return {
     test,
-    homes: home && [home, ...subjects.map((name) => `packages/${name}/`)],
+    // In a group, the tests of a package also cover those below it.
+    homes: home && [home, ...(/^packages\/[^/]+$/.test(folder) ? subjects : used)],
     named: words.union(new Set(subjects.flatMap(wordsOf))),
     mentioned: new Set(wordsOf(read(test))),
   };

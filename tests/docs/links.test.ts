@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { packageFolders } from '../../packages/cli/bin/package-folders.mjs';
 import { deadLinksOf } from '../support/links.js';
 import { allPages, isPointer, root } from './snippets.js';
 
@@ -8,10 +9,10 @@ const rootPages = readdirSync(root).filter((name) => name.endsWith('.md'));
 const documents = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.md'))
   .map((name) => join('docs', name));
-const pagesBesideCode = readdirSync(join(root, 'packages')).flatMap((name) =>
-  readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
+const pagesBesideCode = packageFolders(root).flatMap((home) =>
+  readdirSync(join(root, home, 'src'), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.md'))
-    .map((file) => join('packages', name, 'src', file)),
+    .map((file) => join(home, 'src', file)),
 );
 const pages = [...new Set([...rootPages, ...documents, ...pagesBesideCode, ...allPages()])];
 

@@ -1,9 +1,11 @@
 // Finds the TypeScript blocks of the documents and compiles them all in one run of the compiler. Each block keeps its line
 // numbers (blank lines stand where the prose was), so an error at line 40 of a snippet is at line 40 of its page.
+
 import { execFile, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { packageFolders } from '../../packages/cli/bin/package-folders.mjs';
 
 export const root: string = join(import.meta.dirname, '../..');
 /** Snippets are compiled and run here; what they leave behind stays here. Two test files may do that at once. */
@@ -41,7 +43,10 @@ export const manualPages = (): readonly string[] => [
 export const isPointer = (page: string): boolean => readFileSync(join(root, page), 'utf8').startsWith('# Moved\n');
 
 export function allPages(): readonly string[] {
-  const readmes = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/README.md`);
+  const readmes = globSync(['packages/*/README.md', 'packages/*/*/README.md'], {
+    cwd: root,
+    exclude: ['**/test/**', '**/bench/**'],
+  });
   const pages = ['README.md', 'README.zh-CN.md', 'docs/library.md', 'docs/keyspaces.md', ...readmes];
   return pages.filter((page) => existsSync(join(root, page)));
 }
@@ -61,8 +66,8 @@ export function extract(page: string, text: string): readonly Snippet[] {
 
 /** The examples of doc comments, of all sources that have some. */
 function examplesOfSources(): readonly Snippet[] {
-  return readdirSync(join(root, 'packages'))
-    .map((name) => `packages/${name}/src`)
+  return packageFolders(root)
+    .map((home) => `${home}/src`)
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)))
     .filter((path) => path.endsWith('.ts'))
     .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }))

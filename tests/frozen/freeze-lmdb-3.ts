@@ -1,4 +1,4 @@
-// Writes files with long lists of free pages, by the lmdb 3 of early 0.1.0. packages/mvcc/test/slow/lmdb-free-list.test.ts opens them.
+// Writes files with long lists of free pages, by the lmdb 3 of early 0.1.0. packages/store/mvcc/test/slow/lmdb-free-list.test.ts opens them.
 import { mkdtempDisposableSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';

@@ -1,10 +1,12 @@
 // What must hold for the package however it was installed, and the means to install it in a scratch directory.
+
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
+import { packageFolders } from '../../packages/cli/bin/package-folders.mjs';
 import { registryEnvironment } from '../support/environment.js';
 import { scratchDirectory } from '../support/scratch.js';
 
@@ -49,7 +51,7 @@ export async function packAndInstall(clone: string, project: string): Promise<vo
 export async function installBuild(project: string, ...others: string[]): Promise<void> {
   const copy = join(scratch, 'checkout');
   const listing = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: ROOT });
-  const built = readdirSync(join(ROOT, 'packages')).flatMap((name) => [`packages/${name}/dist`, `packages/${name}/node_modules`]);
+  const built = packageFolders(ROOT).flatMap((home) => [`${home}/dist`, `${home}/node_modules`]);
   const paths = [...`${listing}`.trimEnd().split('\n'), ...built, 'node_modules'].filter((path) => existsSync(join(ROOT, path)));
   mkdirSync(copy);
   // This format keeps the exact times of the files, by which the build knows that it is current.

@@ -16,7 +16,11 @@ export function testMixedBackup(commit: string): void {
     async () => {
       const { bench, answer } = useBackupBench();
       const packages = new URL('../../packages/', import.meta.url).href;
-      bench.write('released.mjs', WRITER.replaceAll(packages, new URL('../../', pathToFileURL(released!)).href));
+      // That release had no folder for the packages of the store.
+      bench.write(
+        'released.mjs',
+        WRITER.replace(`${packages}store/`, packages).replaceAll(packages, new URL('../../', pathToFileURL(released!)).href),
+      );
       const cluster = await startMembers(1);
       await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
       const load = new Load();

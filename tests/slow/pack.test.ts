@@ -36,7 +36,12 @@ test('a second build in the middle of the first takes no file away from it, and 
     mkdirSync(join(home, path, '..'), { recursive: true });
     writeFileSync(join(home, path), text);
   };
-  for (const path of ['scripts/pack.mjs', 'scripts/package/lazy-http.mjs', 'packages/cli/dist/packed.js'])
+  for (const path of [
+    'scripts/pack.mjs',
+    'scripts/package/lazy-http.mjs',
+    'packages/cli/dist/packed.js',
+    'packages/cli/bin/package-folders.mjs',
+  ])
     cpSync(join(ROOT, path), join(home, path));
   symlinkSync(join(ROOT, 'node_modules'), join(home, 'node_modules'));
   write('package.json', '{ "type": "module" }');

@@ -17,7 +17,7 @@ const FAILS = testThat(`throw new Error('always');`);
 const FAILS_ONCE = testThat(`if (!existsSync('tmp/mark')) { writeFileSync('tmp/mark', ''); throw new Error('once'); }`);
 const NEVER_ENDS = testThat('await new Promise(() => {});');
 
-const [CORE, SIMULATION] = ['tests/e2e/core.test.ts', 'packages/wal/test/slow/seeds.test.ts'];
+const [CORE, SIMULATION] = ['tests/e2e/core.test.ts', 'packages/store/wal/test/slow/seeds.test.ts'];
 
 class Repository {
   readonly #home = scratchDirectory();
@@ -89,7 +89,7 @@ test('the gate fails if its time is up before the core has run, and starts no fu
 });
 
 test('after a mend the release run repeats the failed files, the quick tier, the core and the tests near the change', () => {
-  const [quick, needy] = ['packages/store/test/quick.test.ts', 'tests/release/needy.test.ts'];
+  const [quick, needy] = ['packages/store/store/test/quick.test.ts', 'tests/release/needy.test.ts'];
   const repository = new Repository({
     [quick]: PASSES,
     [SIMULATION]: PASSES,
@@ -101,7 +101,7 @@ test('after a mend the release run repeats the failed files, the quick tier, the
   expect(first.ending.slice(-2), first.output).toEqual([`failed: ${needy}`, '4 passed, 1 failed']);
   const [since] = /--since \w+/.exec(first.output)!;
 
-  repository.commit({ program: '', 'packages/wal/src/log.ts': '' });
+  repository.commit({ program: '', 'packages/store/wal/src/log.ts': '' });
   expect(repository.run(`test-release.mjs ${since} --list`).ending).toEqual([quick, SIMULATION, CORE, needy]);
   expect(repository.run(`test-release.mjs ${since}`)).toMatchObject({ status: 0, ending: ['5 passed, 0 failed'] });
 });

@@ -16,7 +16,7 @@ export const threadsFromSources: Plugin = {
     context.defineCacheKeyGenerator(({ sourceCode }) => (PROGRAM.test(sourceCode) ? false : undefined)),
   async transform(code, id) {
     const [whole, name] = PROGRAM.exec(code) ?? [];
-    if (whole === undefined || !/\/packages\/(drivers|etcd-snapshot|host)\/src\//.test(id)) return undefined;
+    if (whole === undefined || !/\/packages\/(drivers\/\w+|store\/etcd-snapshot|host)\/src\//.test(id)) return undefined;
     const file = join(tmpdir(), `reknit-threads-${process.pid}`, `${name}.mjs`);
     await build({
       input: join(dirname(id), `${name}.ts`),

@@ -2,6 +2,7 @@
 // Keeps the build of a checkout in step with its sources. The decision compares a digest of every source's path, size
 // and modification time with the digest that the last good build left behind: a few milliseconds when nothing changed,
 // and unlike "newer than" it also sees deleted files and restored old ones.
+
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
@@ -18,6 +19,7 @@ import {
 } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { packageFolders } from './package-folders.mjs';
 
 /** This is far above the time of a full build. A launcher that waits longer has found a hung one. */
 const WAIT_MS_MAX = 180_000;
@@ -33,7 +35,7 @@ export const isCheckout = (root) => existsSync(join(root, 'tsconfig.base.json'))
  * @param {string} root
  */
 export function isStale(root) {
-  const unbuilt = packagesOf(root).some((name) => !existsSync(join(root, 'packages', name, 'dist')));
+  const unbuilt = packageFolders(root).some((home) => !existsSync(join(root, home, 'dist')));
   return unbuilt || readDigest(root) !== digestSources(root);
 }
 
@@ -93,19 +95,10 @@ function readDigest(root) {
 }
 
 /** @param {string} root */
-const packagesOf = (root) =>
-  readdirSync(join(root, 'packages'))
-    .filter(
-      (name) => existsSync(join(root, 'packages', name, 'tsconfig.json')) && existsSync(join(root, 'packages', name, 'src')),
-    )
-    .sort();
-
-/** @param {string} root */
 export function digestSources(root) {
   const hash = createHash('sha1');
   const files = ['tsconfig.json', 'tsconfig.base.json', 'package-lock.json'];
-  for (const name of packagesOf(root)) {
-    const home = join('packages', name);
+  for (const home of packageFolders(root)) {
     files.push(join(home, 'tsconfig.json'), join(home, 'package.json'));
     const found = readdirSync(join(root, home, 'src'), { recursive: true, encoding: 'utf8' });
     for (const file of found.sort()) if (/\.(tsx?|json|css|html|svg)$/.test(file)) files.push(join(home, 'src', file));

@@ -13,7 +13,7 @@ export interface FieldProblem {
   readonly message: string;
 }
 
-/** The kinds that `driver:` can name. `@reknit/drivers` implements this. */
+/** The kinds that `driver:` can name. `@reknit/programs` implements this. */
 export interface Kinds<Component> {
   readonly builtIn: readonly string[];
   expand(request: {

@@ -42,7 +42,7 @@ describe('the catalogue', () => {
 
   it('has each class in a file of its name', () => {
     for (const name of FAULT_NAMES)
-      expect(existsSync(join(import.meta.dirname, `../../src/diagnose/faults/${name}.ts`)), name).toBe(true);
+      expect(existsSync(join(import.meta.dirname, `../src/diagnose/faults/${name}.ts`)), name).toBe(true);
   });
 
   it('gives no two classes the same gravity', () => {

@@ -3,15 +3,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-const SOURCES = join(import.meta.dirname, '../../src');
+const SOURCES = join(import.meta.dirname, '../..');
 const PURE = [
-  'engine/supervisor.ts',
-  ...readdirSync(join(SOURCES, 'engine/supervisor')).map((name) => `engine/supervisor/${name}`),
-  'recover/why-not.ts',
-  ...readdirSync(join(SOURCES, 'deploy/rollout'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts') && !/^fleet\/(controller|follower|head)\./.test(name))
+  'engine/src/supervisor.ts',
+  ...readdirSync(join(SOURCES, 'engine/src/supervisor')).map((name) => `engine/src/supervisor/${name}`),
+  'repair/src/recover/why-not.ts',
+  ...readdirSync(join(SOURCES, 'rollout/src'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts') && !/^(goals\/|jobs\/|fleet\/(controller|follower|head)\.)/.test(name))
     .filter((name) => !['components.ts', 'executor.ts', 'exits.ts', 'index.ts'].includes(name))
-    .map((name) => `deploy/rollout/${name}`),
+    .map((name) => `rollout/src/${name}`),
 ];
 const IMPURE = /\b(async|await|Promise|Driver|Runtime|Clock|Journal|StoreClient|HostContext|Executor)\b(?!-)/;
 

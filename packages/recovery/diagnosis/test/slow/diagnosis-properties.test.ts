@@ -250,8 +250,8 @@ describe('a machine that is merely busy', () => {
 describe('the diagnoser', () => {
   it('cannot know that a fault was made on purpose: no fact carries it, and its sources do not speak of drills', () => {
     expect(Object.keys(bareFacts('n1', NOW)).filter((field) => /drill|inject|exercise/i.test(field))).toEqual([]);
-    const sources = ['model', 'detect', 'diagnose', 'diagnose/faults', 'diagnose/faults/shared'].flatMap((folder) => {
-      const path = join(import.meta.dirname, '../../../src', folder);
+    const sources = ['../../model/src', 'detect', 'diagnose', 'diagnose/faults', 'diagnose/faults/shared'].flatMap((folder) => {
+      const path = join(import.meta.dirname, '../../src', folder);
       return readdirSync(path)
         .filter((file) => file.endsWith('.ts'))
         .map((file) => join(path, file));
