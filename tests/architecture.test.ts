@@ -84,6 +84,22 @@ function forbiddenImports(files: readonly Source[], all: readonly Package[]): re
 const homeOf = (path: string): string | undefined => PACKAGE_FOLDER.exec(path)?.[0];
 const escapes = (path: string, target: string): boolean => !join(path, '..', target).startsWith(`${homeOf(path)}/src/`);
 
+const CLUSTER = 'packages/operations/src/cluster/';
+/** The folders of operations on a cluster, as the README of `operations` orders them. */
+const clusterOrder: readonly string[] = [
+  ...readFileSync(join(root, 'packages/operations/README.md'), 'utf8').matchAll(/^\| `cluster\/([\w-]+)` \|/gm),
+].map(([, folder]) => folder!);
+const clusterFolderOf = (path: string): string => path.slice(CLUSTER.length).split('/')[0]!;
+
+function importsOfLaterFolders(files: readonly Source[]): readonly string[] {
+  const rankOf = (path: string): number => (path.startsWith(CLUSTER) ? clusterOrder.indexOf(clusterFolderOf(path)) : -1);
+  return files.flatMap(({ path, text }) =>
+    importsOf(text)
+      .filter((target) => target.startsWith('.') && rankOf(join(path, '..', target)) > rankOf(path))
+      .map((target) => `${path} imports ${target}`),
+  );
+}
+
 /** Returns a path for each import that closes a cycle. Imports of types count too. */
 function cycles(files: readonly Source[]): readonly string[] {
   const paths = new Set(files.map(({ path }) => path));
@@ -154,6 +170,16 @@ test('no sources import each other in a cycle, not even for types', () => {
   const file = (name: string, text: string): Source => ({ package: 'store', path: `src/${name}.ts`, text });
   const files = [file('a', "import { b } from './b.js';"), file('b', "import type { A } from './a.js';")];
   expect(cycles(files)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
+});
+
+test('each folder of the operations on a cluster is listed, and imports only from earlier ones, even for types', () => {
+  const files = sources.filter(({ path }) => path.startsWith(CLUSTER) && path !== `${CLUSTER}index.ts`);
+  expect(new Set(files.map(({ path }) => clusterFolderOf(path)))).toEqual(new Set(clusterOrder));
+  expect(importsOfLaterFolders(files)).toEqual([]);
+  const [first, second, third] = clusterOrder;
+  const path = `${CLUSTER}${second}/a.ts`;
+  const text = `import { b } from '../${first}/b.js';\nimport type { C } from '../${third}/c.js';`;
+  expect(importsOfLaterFolders([{ package: 'operations', path, text }])).toEqual([`${path} imports ../${third}/c.js`]);
 });
 
 test('drivers open and change the files of other users only through guarded-fs.ts', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { kindConformance } from '../../packages/cli/src/driver.js';
 import { parseDeclaration } from '../../packages/host/src/agent/agent-config.js';
-import { readSettingsFile } from '../../packages/operations/src/cluster/start/settings.js';
+import { readSettingsFile } from '../../packages/operations/src/cluster/layout/settings.js';
 import { freePortBlock } from '../support/ports.js';
 import { scratchDirectory } from '../support/scratch.js';
 

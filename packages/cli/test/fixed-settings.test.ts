@@ -1,7 +1,7 @@
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
-import { agentConfigOf } from '../../operations/src/cluster/agent/agent-config.js';
 import { refuseOtherCluster, requireSameFleet } from '../../operations/src/cluster/deploy/fixed-settings.js';
+import { agentConfigOf } from '../../operations/src/cluster/layout/agent-config.js';
 import { planUp } from '../../operations/src/cluster/start/plan-up.js';
 
 const DATA = '/nowhere/reknit';

@@ -9,14 +9,8 @@ import { onTestFinished, vi } from 'vitest';
 import { writeAgentFile } from '../../host/src/agent/agent-files.js';
 import { startControlServer } from '../../host/src/agent/control-server.js';
 import { EventLog } from '../../host/src/agent/event-log.js';
-import { type AgentSettings, writeAgentConfig } from '../../operations/src/cluster/agent/agent-config.js';
-import {
-  LAYOUT_DEFAULTS,
-  type Layout,
-  planLayout,
-  secretPath,
-  writeLayout,
-} from '../../operations/src/cluster/deployment/layout.js';
+import { type AgentSettings, writeAgentConfig } from '../../operations/src/cluster/layout/agent-config.js';
+import { LAYOUT_DEFAULTS, type Layout, planLayout, secretPath, writeLayout } from '../../operations/src/cluster/layout/layout.js';
 
 export interface Script {
   /** The default has no members. */

@@ -3,10 +3,10 @@ import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { writeAgentConfig } from '../src/cluster/agent/agent-config.js';
+import { writeAgentConfig } from '../src/cluster/layout/agent-config.js';
+import { readSettings } from '../src/cluster/layout/settings.js';
 import { judgeStart } from '../src/cluster/start/judge-start.js';
 import { planUp } from '../src/cluster/start/plan-up.js';
-import { readSettings } from '../src/cluster/start/settings.js';
 
 const store = (to: string): object => ({ cluster: { nodes: 1 }, backup: { to } });
 const database = (fields: object): object => ({

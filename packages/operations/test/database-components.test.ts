@@ -12,7 +12,7 @@ import { freePorts } from '../../../tests/support/ports.js';
 import type { ReplicatedKind } from '../../drivers/databases/src/replicated-kind.js';
 import { findPlace } from '../src/backup/operations.js';
 import { requireFreeForComponents } from '../src/cluster/checks/ports.js';
-import { componentsOn, hostIn } from '../src/cluster/fleet/fleet-host.js';
+import { componentsOn, hostIn } from '../src/cluster/layout/fleet-host.js';
 import { portUsesIn } from '../src/machines/port-uses.js';
 import { restoreFromBackup } from '../src/restore/from-backup.js';
 

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
 import { findCluster } from '../src/cluster/deployment/find-cluster.js';
 import { rememberUp } from '../src/cluster/deployment/last-up.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/deployment/layout.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../src/cluster/layout/layout.js';
 
 let home: string;
 beforeEach(() => {

@@ -5,11 +5,11 @@ import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { beforeEach, expect, test } from 'vitest';
 import { listenOnLoopback } from '../../../tests/support/listen.js';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { agentConfigOf, readAgentConfig, writeAgentConfig } from '../src/cluster/agent/agent-config.js';
-import { checkFile } from '../src/cluster/checks/preflight.js';
 import { requireSameFleet } from '../src/cluster/deploy/fixed-settings.js';
+import { agentConfigOf, readAgentConfig, writeAgentConfig } from '../src/cluster/layout/agent-config.js';
+import { type KeyspacePorts, keyspacePortsOf } from '../src/cluster/layout/keyspace-ports.js';
 import { planUp } from '../src/cluster/start/plan-up.js';
-import { type KeyspacePorts, keyspacePortsOf } from '../src/cluster/store/keyspace-ports.js';
+import { checkFile } from '../src/cluster/start/preflight.js';
 import { portUsesIn } from '../src/machines/port-uses.js';
 
 const FLEET = 'fleet: { hosts: { a: "127.0.0.1:1", b: "127.0.0.2:1", c: "127.0.0.3:1", d: "127.0.0.4:1" }, secret: s }';

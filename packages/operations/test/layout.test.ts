@@ -11,7 +11,7 @@ import {
   refuseContradiction,
   secretPath,
   writeLayout,
-} from '../src/cluster/deployment/layout.js';
+} from '../src/cluster/layout/layout.js';
 
 let directory: string;
 beforeEach(() => {

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, onTestFinished, test } from 'vitest';
-import { agentConfigOf } from '../src/cluster/agent/agent-config.js';
-import { type Layout, writeLayout } from '../src/cluster/deployment/layout.js';
+import { agentConfigOf } from '../src/cluster/layout/agent-config.js';
+import { type Layout, writeLayout } from '../src/cluster/layout/layout.js';
 import { NO_FILE, planUp } from '../src/cluster/start/plan-up.js';
 import { withFreePrivatePorts } from '../src/cluster/store/own-store.js';
 

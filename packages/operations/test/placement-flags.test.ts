@@ -1,9 +1,9 @@
 import { parseReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { readAgentConfig, writeAgentConfig } from '../src/cluster/agent/agent-config.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/deployment/layout.js';
-import { changesPlacementFlags, type PlacementFlags, placementFlagsOf } from '../src/cluster/store/placement-flags.js';
+import { readAgentConfig, writeAgentConfig } from '../src/cluster/layout/agent-config.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/layout/layout.js';
+import { changesPlacementFlags, type PlacementFlags, placementFlagsOf } from '../src/cluster/layout/placement-flags.js';
 
 const FLEET = 'fleet: { hosts: { a: "127.0.0.1:1", b: "127.0.0.2:1", c: "127.0.0.3:1", d: "127.0.0.4:1" }, secret: s }';
 

@@ -10,7 +10,7 @@ import {
   requireFreeForKeyspaces,
   requireFreePorts,
 } from '../src/cluster/checks/ports.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/deployment/layout.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/layout/layout.js';
 
 let server: Server;
 let port: number;

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { completeSettings, readSettingsFile } from '../src/cluster/start/settings.js';
+import { completeSettings, readSettingsFile } from '../src/cluster/layout/settings.js';
 
 let directory: string;
 beforeEach(() => {

@@ -2,8 +2,8 @@ import { storageFlagsOf } from '@reknit/config';
 import { parseReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
 import { scratchDirectory } from '../../../tests/support/scratch.js';
-import { readAgentConfig, writeAgentConfig } from '../src/cluster/agent/agent-config.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/deployment/layout.js';
+import { readAgentConfig, writeAgentConfig } from '../src/cluster/layout/agent-config.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../src/cluster/layout/layout.js';
 
 function flagsOf(cluster: string): readonly string[] {
   const read = parseReknitFile(`cluster: ${cluster}`, '/nowhere');

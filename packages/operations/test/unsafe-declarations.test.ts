@@ -3,11 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { writeAgentConfig } from '../src/cluster/agent/agent-config.js';
 import { keepDeployed, type UnsafeSetting, unsafeSettingsIn } from '../src/cluster/checks/unsafe-declarations.js';
+import { writeAgentConfig } from '../src/cluster/layout/agent-config.js';
+import { readSettings } from '../src/cluster/layout/settings.js';
 import { judgeStart } from '../src/cluster/start/judge-start.js';
 import { planUp } from '../src/cluster/start/plan-up.js';
-import { readSettings } from '../src/cluster/start/settings.js';
 
 const PASSWORD = 'cache.env.REDIS_PASSWORD';
 const USER = `user: ${userInfo().username}`;

@@ -14,8 +14,8 @@ import type { Logger, Runtime } from '@reknit/runtime';
 import { channelOf } from '../../../packages/host/src/agent/pages.js';
 // The operations import this when they first read a file, which would take virtual time.
 import '@reknit/host/components';
-import { writeAgentConfig } from '../../../packages/operations/src/cluster/agent/agent-config.js';
-import { secretPath, writeLayout } from '../../../packages/operations/src/cluster/deployment/layout.js';
+import { writeAgentConfig } from '../../../packages/operations/src/cluster/layout/agent-config.js';
+import { secretPath, writeLayout } from '../../../packages/operations/src/cluster/layout/layout.js';
 import type { Backups } from './backups.js';
 import type { Databases } from './databases.js';
 import type { HostMachine } from './machine.js';

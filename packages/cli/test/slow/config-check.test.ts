@@ -6,10 +6,10 @@ import { parseAgentConfig } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { listenOnLoopback } from '../../../../tests/support/listen.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
-import { agentConfigOf } from '../../../operations/src/cluster/agent/agent-config.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
+import { agentConfigOf } from '../../../operations/src/cluster/layout/agent-config.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/layout/layout.js';
+import { readSettingsFile } from '../../../operations/src/cluster/layout/settings.js';
 import { planUp } from '../../../operations/src/cluster/start/plan-up.js';
-import { readSettingsFile } from '../../../operations/src/cluster/start/settings.js';
 import { configCheck } from '../../src/commands/config.js';
 import { runProgram } from '../../src/program.js';
 

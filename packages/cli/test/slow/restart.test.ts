@@ -4,7 +4,7 @@ import type { AgentStatus } from '@reknit/host/agent';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { soundAndServerOnly } from '../../../../tests/support/server-only-certificate.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../../../operations/src/cluster/deployment/layout.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../../../operations/src/cluster/layout/layout.js';
 import { healedIncident } from '../../../operations/test/support.js';
 import { order } from '../../src/commands/order.js';
 import { scriptedAgent } from '../scripted-agent.js';

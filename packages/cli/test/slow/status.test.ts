@@ -8,9 +8,9 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { capture } from '../../../../tests/support/output.js';
 import { freePorts } from '../../../../tests/support/ports.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
-import { writeAgentConfig } from '../../../operations/src/cluster/agent/agent-config.js';
 import { rememberUp } from '../../../operations/src/cluster/deployment/last-up.js';
-import { LAYOUT_DEFAULTS, nodeLog, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
+import { writeAgentConfig } from '../../../operations/src/cluster/layout/agent-config.js';
+import { LAYOUT_DEFAULTS, nodeLog, planLayout, writeLayout } from '../../../operations/src/cluster/layout/layout.js';
 import { status } from '../../src/commands/status.js';
 import { startCluster } from '../../src/embed/start-cluster.js';
 import { databaseBackupLines } from '../../src/output/backup-status.js';

@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, tes
 import { nextFormats } from '../../../../tests/support/next-formats.js';
 import { capture } from '../../../../tests/support/output.js';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/deployment/layout.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../../operations/src/cluster/layout/layout.js';
 import type { SupervisedCluster } from '../../../operations/src/cluster/start/supervised-cluster.js';
 import { rollUpgrade, TIMEOUT_MS } from '../../../operations/src/upgrade/roll.js';
 import { CliError } from '../../src/cli-error.js';

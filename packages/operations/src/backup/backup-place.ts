@@ -14,10 +14,10 @@ import {
 } from '@reknit/backup';
 import { attempt, utf8Encode } from '@reknit/base';
 import type { AgentConfig, BackupSettings } from '@reknit/host/agent';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
+import { connectTo } from '../cluster/deployment/connections.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
-import { readReknit } from '../cluster/start/settings.js';
-import { connectTo } from '../cluster/store/connections.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { readReknit } from '../cluster/layout/settings.js';
 import { invalidError, OperationError, type OperationErrorCode } from '../common/operation-error.js';
 import { clockAndRandom } from '../common/platform.js';
 

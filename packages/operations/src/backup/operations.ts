@@ -19,9 +19,9 @@ import {
 import { type Client, Code, EtcdError } from '@reknit/client';
 import { isInS3 } from '@reknit/config';
 import { openSnapshotFile, saveSnapshotStream } from '@reknit/etcd-snapshot/node';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
+import { connectTo } from '../cluster/deployment/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/deployment/find-cluster.js';
-import { connectTo } from '../cluster/store/connections.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
 import { formatBytes } from '../common/format.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { clockAndRandom } from '../common/platform.js';

@@ -2,8 +2,8 @@
 
 import { BackupError, tryPlace } from '@reknit/backup';
 import { type BackupSettings, isInS3 } from '@reknit/host/agent';
+import { connectTo } from '../cluster/deployment/connections.js';
 import { clusterIn } from '../cluster/deployment/find-cluster.js';
-import { connectTo } from '../cluster/store/connections.js';
 import { invalidError } from '../common/operation-error.js';
 import { clockAndRandom } from '../common/platform.js';
 import { openRepository, withPlaceMemory } from './backup-place.js';

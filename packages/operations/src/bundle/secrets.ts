@@ -14,8 +14,8 @@ import type { ProcessComponent } from '@reknit/kinds';
 import { readPassword } from '@reknit/members';
 import { keptSecretsIn } from '@reknit/programs';
 import { ownedSecretsOf } from '@reknit/services';
-import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/agent/agent-config.js';
-import { readLayout, secretPath } from '../cluster/deployment/layout.js';
+import { configuredComponents, configuredSecret, readAgentConfig } from '../cluster/layout/agent-config.js';
+import { readLayout, secretPath } from '../cluster/layout/layout.js';
 import { orElse } from '../common/files.js';
 import { envFileVariables, secretValues, spellingsOf, withoutOpenAddresses } from './redact.js';
 

@@ -1,5 +1,4 @@
 export { storageFlagsOf } from '@reknit/config';
-export { configuredSecret, readAgentConfig } from './agent/agent-config.js';
 export { findAgent, isAgentRunning, refuseAgentOfOtherContainer } from './agent/agent-launcher.js';
 export {
   askAgent,
@@ -18,7 +17,7 @@ export { type TaskLine, task } from './agent/task.js';
 export { type PagesOutcome, sendTestPages } from './agent/test-pages.js';
 export { notesOnPages } from './checks/check-pages.js';
 export { freeBlock, isFree } from './checks/ports.js';
-export { requireLinux } from './checks/require-linux.js';
+export { NO_LEADER, NothingStarts } from './checks/start-failures.js';
 export { keepDeployed, refusalOf, type UnsafeSetting, unsafeSettingsIn } from './checks/unsafe-declarations.js';
 export { inspectAgentStop, whyAgentStopLoses } from './databases/agent-stop-loss.js';
 export { chooseCopy, listCopies, planChoice } from './databases/copies.js';
@@ -30,6 +29,7 @@ export { switchOver, unreplicatedBy } from './databases/switchover.js';
 export { failedJobWarnings } from './deploy/failed-jobs.js';
 export { failureOfChange, followRollout, isApplied, isCancelled, notRestarted } from './deploy/rollout-client.js';
 export { findClusterWithSecret, type SecretOptions } from './deployment/cluster-secret.js';
+export { type ClusterAccess, connectionOptions } from './deployment/connections.js';
 export { checkingDefaultChoice } from './deployment/default-choice.js';
 export {
   DATA_DEFAULT,
@@ -43,9 +43,15 @@ export {
 } from './deployment/deployment.js';
 export { clusterIn, type FoundCluster, findCluster, parseEndpoints } from './deployment/find-cluster.js';
 export { noteOnGrowth } from './deployment/growth-record.js';
-export { MAIN } from './deployment/installation.js';
 export { lastRefusal } from './deployment/last-refusal.js';
 export { readLastUp } from './deployment/last-up.js';
+export { NoDeployment, nearbyFile, nearbyFleetFolder } from './deployment/nearby-fleet.js';
+export { requireLinux } from './deployment/require-linux.js';
+export { isOnlyRootWatching, isWatch, runningWatch, watchDirectory } from './deployment/running-watch.js';
+export { configuredSecret, readAgentConfig } from './layout/agent-config.js';
+export { hostAddressesOf } from './layout/fleet-host.js';
+export { MAIN } from './layout/installation.js';
+export { keyspacePortsOf } from './layout/keyspace-ports.js';
 export {
   cannotWrite,
   clientUrl,
@@ -61,14 +67,13 @@ export {
   privateMemberIn,
   readLayout,
   secretPath,
-} from './deployment/layout.js';
-export { hasRunningPrograms } from './deployment/left-running.js';
-export { NoDeployment, nearbyFile, nearbyFleetFolder } from './deployment/nearby-fleet.js';
-export { isOnlyRootWatching, isWatch, runningWatch, watchDirectory } from './deployment/running-watch.js';
-export { stopEvenIfMoved } from './deployment/stop-moved.js';
-export { hostAddressesOf } from './fleet/fleet-host.js';
+} from './layout/layout.js';
+export { hasRunningPrograms } from './layout/left-running.js';
+export { placementFlagsOf } from './layout/placement-flags.js';
+export { completeSettings, lineOf, type ReadSettings, readSettings, readSettingsFile } from './layout/settings.js';
 export { planExec } from './orders/exec.js';
 export type { OrderKind } from './orders/orders.js';
+export { stopEvenIfMoved } from './orders/stop-moved.js';
 export { announceStopping } from './orders/stop-time.js';
 export { awaitStoppingAgent } from './orders/stopping-agent.js';
 export { awaitOwnName } from './start/await-own-name.js';
@@ -77,9 +82,7 @@ export { judgeStart } from './start/judge-start.js';
 export { NO_FILE, type PlanOptions, planUp, type UpPlan } from './start/plan-up.js';
 export { resumeTakeovers } from './start/resume-takeover.js';
 export { acquireRunLock } from './start/run-lock.js';
-export { completeSettings, lineOf, type ReadSettings, readSettings, readSettingsFile } from './start/settings.js';
 export { deployedDeclaration, namedStartDeclaration, startDeclaration } from './start/start-declaration.js';
-export { NO_LEADER, NothingStarts } from './start/start-failures.js';
 export { withRecordedHosts, withRunningHomes } from './start/start-hosts.js';
 export {
   type ClusterCallbacks,
@@ -91,10 +94,7 @@ export {
 export { type Explanation, explain } from './status/explain.js';
 export { findIncident, readIncidents, type Source, sourceNote } from './status/incident-source.js';
 export { type ClusterStatus, layoutIn, readStatus, subjectAt } from './status/status.js';
-export { type ClusterAccess, connectionOptions } from './store/connections.js';
 export { warningsOfEtcd } from './store/existing-etcd.js';
-export { keyspacePortsOf } from './store/keyspace-ports.js';
 export { isLed, type MemberRole, type MemberView, roleOf } from './store/members.js';
 export { isDatabase } from './store/own-store.js';
-export { placementFlagsOf } from './store/placement-flags.js';
 export type { MemberScrub } from './store/scrub.js';

@@ -1,7 +1,7 @@
 // The buttons of the demo, which kill, freeze or cut off one of its members.
 import { type DashboardSources, type Progress, readSecret } from '@reknit/host/agent';
 import { injectFault } from '@reknit/host/faults';
-import { clientUrl, peerUrl, readLayout } from '../cluster/deployment/layout.js';
+import { clientUrl, peerUrl, readLayout } from '../cluster/layout/layout.js';
 import { Refused } from './refusal.js';
 
 export const FAULTS = ['kill', 'freeze', 'cut-off'] as const;

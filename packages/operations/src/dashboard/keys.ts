@@ -9,7 +9,7 @@ import {
   encodeAuthenticateRequest,
   type KeyValue,
 } from '@reknit/etcd-api';
-import { type ClusterAccess, openTls } from '../cluster/store/connections.js';
+import { type ClusterAccess, openTls } from '../cluster/deployment/connections.js';
 import type { Bytes, KeyHistory, KeyPage, KeyRow, Streams } from './api.js';
 import type { EventStream } from './event-stream.js';
 import type { Redact } from './redaction.js';

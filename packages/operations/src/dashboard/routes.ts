@@ -6,14 +6,14 @@ import { connectInProcess, type DashboardServer, type DashboardSources, type Gra
 import type { Command } from '@reknit/host/commands';
 import { nextCommand } from '@reknit/model';
 import * as v from 'valibot';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { attachAgent } from '../cluster/agent/agent-launcher.js';
 import { subjectsNamed } from '../cluster/agent/agent-request.js';
 import { followOperation } from '../cluster/agent/follow.js';
 import { listRevisions } from '../cluster/deploy/apply.js';
 import { fleetRevisions } from '../cluster/deploy/rollback.js';
+import { connectTo } from '../cluster/deployment/connections.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
-import { connectTo } from '../cluster/store/connections.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
 import { orElse } from '../common/files.js';
 import { ActionLog } from './action-log.js';
 import { NAME } from './actions.js';

@@ -6,7 +6,7 @@ import type { HealthCondition } from '@reknit/health';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { type GrowthRecord, isLedByMachine, type Stage, whyUnfinished } from '../cluster/deployment/growth-record.js';
 import { requireHost } from '../cluster/fleet/fleet-commands.js';
-import { describeProblems } from '../cluster/start/settings.js';
+import { describeProblems } from '../cluster/layout/settings.js';
 import { invalidError, OperationError } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';
 import { withoutRemoteCommands } from '../hosts/change-hosts.js';

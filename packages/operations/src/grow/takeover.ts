@@ -16,7 +16,7 @@ import {
   isLedByMachine,
   readGrowthRecord,
 } from '../cluster/deployment/growth-record.js';
-import { describeProblems } from '../cluster/start/settings.js';
+import { describeProblems } from '../cluster/layout/settings.js';
 import { textOf } from '../common/files.js';
 import { invalidError, OperationError, reasonOf } from '../common/operation-error.js';
 import type { OnStep } from '../common/progress.js';

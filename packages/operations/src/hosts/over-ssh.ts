@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ownValue } from '@reknit/base';
 import { addressIn, type RosterHost } from '@reknit/host/agent';
-import { portIn } from '../cluster/deployment/layout.js';
+import { portIn } from '../cluster/layout/layout.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { warnings } from '../common/progress.js';
 import { writeOwnedFile } from '../install/env-files.js';

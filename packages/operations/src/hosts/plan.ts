@@ -10,7 +10,7 @@ import type { RosterHost } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { lacksMajority, sayKeptFiles } from '@reknit/model';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
-import { stayingInstancesIn } from '../cluster/fleet/staying-files.js';
+import { stayingInstancesIn } from '../cluster/deploy/staying-files.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import type { HostChange } from './request.js';

@@ -2,7 +2,7 @@
 import { ownValue } from '@reknit/base';
 import { valuesOf, withHost, withoutHost } from '@reknit/config/read';
 import type { Roster, RosterHost } from '@reknit/host/agent';
-import { portIn } from '../cluster/deployment/layout.js';
+import { portIn } from '../cluster/layout/layout.js';
 import { invalidError } from '../common/operation-error.js';
 import { hostPort, parseMachine } from '../machines/settings.js';
 

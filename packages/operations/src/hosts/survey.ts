@@ -6,8 +6,8 @@ import { addressIn, type Roster, type RosterHost } from '@reknit/host/agent';
 import { readShardLayout } from '@reknit/members';
 import { type PlacedShard, shardsIn } from '@reknit/model';
 import { askAgent } from '../cluster/agent/agent-request.js';
+import { connectTo } from '../cluster/deployment/connections.js';
 import { clusterIn } from '../cluster/deployment/find-cluster.js';
-import { connectTo } from '../cluster/store/connections.js';
 import { OperationError, reasonOf } from '../common/operation-error.js';
 
 export interface Survey {

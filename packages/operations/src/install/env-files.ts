@@ -6,7 +6,7 @@ import { subjectsOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
 import type { ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
-import { componentsOn, hostIn } from '../cluster/fleet/fleet-host.js';
+import { componentsOn, hostIn } from '../cluster/layout/fleet-host.js';
 import type { RemoteHost } from './remote-host.js';
 
 /** Users and groups go by their names, because their numbers differ between machines. */

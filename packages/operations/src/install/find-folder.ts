@@ -1,9 +1,9 @@
 // Decides whether a command with --fleet is typed on the operator's machine, beside the folder of `reknit init`.
 import { dirname, join } from 'node:path';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { DATA_DEFAULT, directoryOfFile, namedDirectory } from '../cluster/deployment/deployment.js';
 import { readLastUp } from '../cluster/deployment/last-up.js';
 import { isFleetFolder, nearbyFleetFolder } from '../cluster/deployment/nearby-fleet.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
 
 /** Returns undefined if the command is for a fleet that this machine is a host of, or if there is no such folder. */
 export async function findFleetFolder(

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { constants, createGzip } from 'node:zlib';
-import { MAIN } from '../cluster/deployment/installation.js';
+import { MAIN } from '../cluster/layout/installation.js';
 import { invalidError, OperationError, reasonOf } from '../common/operation-error.js';
 import { type Build, digestOf } from './inspect.js';
 import { addManual } from './manual.js';

@@ -2,7 +2,7 @@
 import { attempt } from '@reknit/base';
 import { parseReknitFile } from '@reknit/host/components';
 import { componentOf, type KeptFiles, keepsHost } from '@reknit/model';
-import { describeStay } from '../cluster/fleet/staying-files.js';
+import { describeStay } from '../cluster/deploy/staying-files.js';
 import type { PlannedHost } from './check-network.js';
 import type { RemoteHost } from './remote-host.js';
 

@@ -2,7 +2,7 @@
 import { attempt } from '@reknit/base';
 import { parseReknitFile } from '@reknit/host/components';
 import { type UnsafeSetting, unsafeSettingsOf } from '../cluster/checks/unsafe-declarations.js';
-import { isMisreading } from '../cluster/start/settings.js';
+import { isMisreading } from '../cluster/layout/settings.js';
 import type { FleetFolder } from './fleet-folder.js';
 import type { InspectedMachine } from './inspect.js';
 import type { RemoteHost } from './remote-host.js';

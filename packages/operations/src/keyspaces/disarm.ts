@@ -1,8 +1,8 @@
 // Lets the shards of a keyspace take writes again after the alarm NOSPACE.
 import { messageOf } from '@reknit/base';
 import { compactHistory } from '@reknit/members';
+import { connectTo } from '../cluster/deployment/connections.js';
 import { findCluster } from '../cluster/deployment/find-cluster.js';
-import { connectTo } from '../cluster/store/connections.js';
 import { OperationError } from '../common/operation-error.js';
 import { describeKeyspace, type KeyspaceAccess } from './keyspaces.js';
 

@@ -7,8 +7,8 @@ import {
   type KeyspaceSummary,
   type KeyspacesOverview,
 } from '@reknit/client';
+import { connectTo } from '../cluster/deployment/connections.js';
 import { type FoundCluster, findCluster } from '../cluster/deployment/find-cluster.js';
-import { connectTo } from '../cluster/store/connections.js';
 import { OperationError } from '../common/operation-error.js';
 
 export interface KeyspaceAccess {

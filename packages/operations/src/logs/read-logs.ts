@@ -5,9 +5,9 @@ import { subjectsOf } from '@reknit/config';
 import { timeOfLine } from '@reknit/examine';
 import { agentLogPath, componentsDirectory } from '@reknit/host/agent';
 import { instantiate } from '@reknit/launch';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { subjectsNamed } from '../cluster/agent/agent-request.js';
-import { privateMemberIn } from '../cluster/deployment/layout.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { privateMemberIn } from '../cluster/layout/layout.js';
 import { sleep } from '../common/sleep.js';
 import { LogFile, type RawLine } from './log-file.js';
 

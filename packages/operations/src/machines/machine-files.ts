@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ReknitFile } from '@reknit/host/components';
-import { specOf } from '../cluster/agent/agent-config.js';
-import { planLayout, withNodePerHost } from '../cluster/deployment/layout.js';
-import { hostAddressesOf, hostIn } from '../cluster/fleet/fleet-host.js';
-import { completeSettings } from '../cluster/start/settings.js';
-import { keyspacePortsOf } from '../cluster/store/keyspace-ports.js';
-import { placementFlagsOf } from '../cluster/store/placement-flags.js';
+import { specOf } from '../cluster/layout/agent-config.js';
+import { hostAddressesOf, hostIn } from '../cluster/layout/fleet-host.js';
+import { keyspacePortsOf } from '../cluster/layout/keyspace-ports.js';
+import { planLayout, withNodePerHost } from '../cluster/layout/layout.js';
+import { placementFlagsOf } from '../cluster/layout/placement-flags.js';
+import { completeSettings } from '../cluster/layout/settings.js';
 import { declaredDirectories, withMountOrder } from './mount-order.js';
 import { hostPort, INIT_DEFAULTS, type InitSettings, type Machine } from './settings.js';
 

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
 import { AgentError, readSecret } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText, withChangedHosts } from '@reknit/host/components';
-import { lineOf } from '../cluster/start/settings.js';
+import { lineOf } from '../cluster/layout/settings.js';
 import { orElse } from '../common/files.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { type Files, monitoringFiles, reknitYaml, serviceFiles } from './machine-files.js';

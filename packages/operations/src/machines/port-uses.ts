@@ -1,10 +1,10 @@
 // Lists the TCP ports on which the machines of a reknit.yaml listen.
 import { frontsOf, tunnelPortOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
-import { planLayout, withNodePerHost } from '../cluster/deployment/layout.js';
-import { hostAddressesOf } from '../cluster/fleet/fleet-host.js';
-import { completeSettings } from '../cluster/start/settings.js';
-import { keyspaceListeners, keyspacePortsOf } from '../cluster/store/keyspace-ports.js';
+import { hostAddressesOf } from '../cluster/layout/fleet-host.js';
+import { keyspaceListeners, keyspacePortsOf } from '../cluster/layout/keyspace-ports.js';
+import { planLayout, withNodePerHost } from '../cluster/layout/layout.js';
+import { completeSettings } from '../cluster/layout/settings.js';
 
 export interface PortUse {
   readonly port: number;

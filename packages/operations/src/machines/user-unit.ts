@@ -1,9 +1,9 @@
 // The units of `reknit unit`. That of `reknit init` is made into one for a reknit.yaml on this machine, by default for a user's own systemd.
 import { resolve } from 'node:path';
-import { MAIN } from '../cluster/deployment/installation.js';
 import { ROOT_WATCH_DIRECTORY } from '../cluster/deployment/running-watch.js';
+import { MAIN } from '../cluster/layout/installation.js';
+import { readSettingsFile } from '../cluster/layout/settings.js';
 import { type PlanOptions, planUp } from '../cluster/start/plan-up.js';
-import { readSettingsFile } from '../cluster/start/settings.js';
 import { invalidError } from '../common/operation-error.js';
 import { agentUnit } from './machine-files.js';
 import { declaredDirectories, withMountOrder } from './mount-order.js';

@@ -23,7 +23,7 @@ import {
   withBackupErrors,
 } from '../backup/backup-place.js';
 import { directoryToStart } from '../cluster/deployment/deployment.js';
-import { readSettingsFile } from '../cluster/start/settings.js';
+import { readSettingsFile } from '../cluster/layout/settings.js';
 import { invalidError, systemReason } from '../common/operation-error.js';
 import { flagOf, type RestoreOptions, type RestoreReport, restoreFromFile } from './from-file.js';
 import { type KeyspaceFlags, materializeKeyspaces } from './keyspaces-from-backup.js';

@@ -7,6 +7,7 @@ import { agentConfigPath, historyPath, instanceNamesPath } from '@reknit/host/ag
 import { copyLoadedMember, loadMember, type Restored, type RestoreSource, replaceDirectory } from '@reknit/host/member';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { leftInstances } from '../cluster/deployment/earlier-runs.js';
+import type { FleetHost } from '../cluster/layout/fleet-host.js';
 import {
   type Layout,
   nodeDirectory,
@@ -15,8 +16,7 @@ import {
   sync,
   updateLayout,
   writeLayout,
-} from '../cluster/deployment/layout.js';
-import type { FleetHost } from '../cluster/fleet/fleet-host.js';
+} from '../cluster/layout/layout.js';
 import { awaitStoppingAgent } from '../cluster/orders/stopping-agent.js';
 import { invalidError } from '../common/operation-error.js';
 

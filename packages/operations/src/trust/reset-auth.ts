@@ -6,7 +6,7 @@ import { provingTransport } from '@reknit/client/proof';
 import { createAuthUserChangePasswordRequest, encodeAuthUserChangePasswordRequest } from '@reknit/etcd-api';
 import { readSecret } from '@reknit/host/agent';
 import type { ClusterWithSecret } from '../cluster/deployment/cluster-secret.js';
-import { openTls } from '../cluster/store/connections.js';
+import { openTls } from '../cluster/deployment/connections.js';
 import { callOnce } from '../common/call-once.js';
 import { OperationError, unreachableError } from '../common/operation-error.js';
 

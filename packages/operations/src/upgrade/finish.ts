@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { means } from '@reknit/base/codes';
 import { type Client, type ClusterConfiguration, EtcdError } from '@reknit/client';
 import { type FoundCluster, findCluster } from '../cluster/deployment/find-cluster.js';
-import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/fleet/external-agents.js';
+import { raiseExternalAgents, readExternalAgents, type Upgrade } from '../cluster/status/external-agents.js';
 import { currentEndpoints } from '../cluster/store/members.js';
 import { withClient } from '../cluster/store/reconfigure.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';

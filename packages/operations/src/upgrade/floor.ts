@@ -1,7 +1,7 @@
 // A rolling upgrade works only from 0.7.0, and only once its own upgrade is finished. Everything older opens after a stop of all.
 import { FLOOR_LEVEL, newestLevel } from '@reknit/base';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
-import { readExternalAgents } from '../cluster/fleet/external-agents.js';
+import { readExternalAgents } from '../cluster/status/external-agents.js';
 import { OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import type { Survey } from './survey.js';
 

@@ -20,11 +20,11 @@ import {
 import type { ProcessIdentity, SpawnOptions } from '@reknit/runtime';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { SMALL_HEAP } from '@reknit/runtime/save-memory';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { findAgent, isAgentRunning } from '../cluster/agent/agent-launcher.js';
 import type { AgentProcess } from '../cluster/agent/agent-process.js';
-import { MAIN } from '../cluster/deployment/installation.js';
 import { hasLivingAgent } from '../cluster/deployment/last-up.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { MAIN } from '../cluster/layout/installation.js';
 import { lastLineOf, orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';

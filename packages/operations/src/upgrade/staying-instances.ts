@@ -4,10 +4,10 @@
 import { subjectsOf } from '@reknit/config';
 import { inspectProgram, isJudgedByFiles } from '@reknit/examine';
 import { keepsHost } from '@reknit/model';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
 import { queryAgent } from '../cluster/agent/query-agent.js';
+import { describeStay, stayingInstancesIn } from '../cluster/deploy/staying-files.js';
 import { findCluster } from '../cluster/deployment/find-cluster.js';
-import { describeStay, stayingInstancesIn } from '../cluster/fleet/staying-files.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
 
 /** Returns one sentence for each instance, and none outside a fleet or without an agent. */
 export async function describeStayingInstances(endpoints: string | undefined): Promise<readonly string[]> {

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { shellWord } from '@reknit/base';
 import type { Disk } from '@reknit/runtime';
-import { readAgentConfig } from '../cluster/agent/agent-config.js';
-import { cannotWrite, hasCluster, readLayout } from '../cluster/deployment/layout.js';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { cannotWrite, hasCluster, readLayout } from '../cluster/layout/layout.js';
 import { invalidError } from '../common/operation-error.js';
 
 /** Refuses a directory that runs anything else than a watch, and holds it until this command ends. @throws OperationError */

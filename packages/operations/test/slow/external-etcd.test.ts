@@ -8,8 +8,8 @@ import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { answersRange, RANGE, startMember } from '../../../client/test/support.js';
 import { createAgentDriver } from '../../../host/src/agent/agent-driver.js';
 import { createFencingWatchdog } from '../../../host/src/agent/fencing-watchdog.js';
-import { agentConfigOf } from '../../src/cluster/agent/agent-config.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/deployment/layout.js';
+import { agentConfigOf } from '../../src/cluster/layout/agent-config.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/layout/layout.js';
 
 const COMPACT = '/etcdserverpb.KV/Compact';
 

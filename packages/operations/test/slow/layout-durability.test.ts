@@ -4,7 +4,7 @@ import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
-import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../src/cluster/deployment/layout.js';
+import { LAYOUT_DEFAULTS, planLayout, writeLayout } from '../../src/cluster/layout/layout.js';
 
 const synced = vi.hoisted((): string[] => []);
 

@@ -5,7 +5,7 @@ import { createNodeProcesses } from '@reknit/runtime/node';
 import { afterEach, expect, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { scriptedAgent } from '../../../cli/test/scripted-agent.js';
-import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/deployment/layout.js';
+import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/layout/layout.js';
 import { giveOrder } from '../../src/cluster/orders/orders.js';
 import { upgradeMachine } from '../../src/upgrade/one-machine.js';
 import type { Host } from '../../src/upgrade/order.js';

@@ -7,7 +7,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { beforeEach, expect, test } from 'vitest';
 import { capture } from '../../../../../tests/support/output.js';
 import { scratchDirectory } from '../../../../../tests/support/scratch.js';
-import { writeAgentConfig } from '../../../../operations/src/cluster/agent/agent-config.js';
+import { writeAgentConfig } from '../../../../operations/src/cluster/layout/agent-config.js';
 import {
   LAYOUT_DEFAULTS,
   nodeDirectory,
@@ -15,7 +15,7 @@ import {
   planLayout,
   secretPath,
   writeLayout,
-} from '../../../../operations/src/cluster/deployment/layout.js';
+} from '../../../../operations/src/cluster/layout/layout.js';
 import { bundle } from '../../../src/commands/bundle.js';
 
 const schema = JSON.parse(readFileSync(new URL('../../../schemas/bundle.schema.json', import.meta.url), 'utf8'));

@@ -25,8 +25,8 @@ import { lastLineOf } from '../../common/files.js';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';
 import { sleep } from '../../common/sleep.js';
-import { MAIN } from '../deployment/installation.js';
-import { readAgentConfig } from './agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { MAIN } from '../layout/installation.js';
 
 export interface LauncherCallbacks {
   readonly onEvent: (event: EngineEvent) => void;

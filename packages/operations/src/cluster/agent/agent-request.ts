@@ -6,8 +6,8 @@ import { subjectsOf } from '@reknit/config';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';
-import { privateMemberIn } from '../deployment/layout.js';
 import { isWatch } from '../deployment/running-watch.js';
+import { privateMemberIn } from '../layout/layout.js';
 import { agentAt, declaredAt, type Site, siteOf } from './site.js';
 
 type Ask<Answer> = (agent: AgentConnection) => Promise<Answer>;

@@ -6,7 +6,7 @@ import { componentCalled } from '@reknit/services';
 import { orElse } from '../../common/files.js';
 import { warnings } from '../../common/progress.js';
 import { findCluster } from '../deployment/find-cluster.js';
-import { readAgentConfig } from './agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 const configAt = (endpoints: string | undefined): Partial<AgentConfig> =>
   orElse(() => readAgentConfig(findCluster(endpoints).dataDir!), undefined) ?? {};

@@ -1,7 +1,7 @@
 // The agent that an operation is about: that of a data directory here, or that of another host of the fleet.
 import type { AgentConnection, Declared } from '@reknit/host/agent';
 import { type ClusterChoice, type FoundCluster, findCluster } from '../deployment/find-cluster.js';
-import { readAgentConfig } from './agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { findAgent } from './agent-launcher.js';
 
 /** Who sends a command to another host. */

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { type PagesTest, testPages } from '@reknit/host/agent';
 import { unreachableError } from '../../common/operation-error.js';
 import { DATA_DEFAULT, namedDirectory, nearestDirectory } from '../deployment/deployment.js';
-import { readSettingsFile } from '../start/settings.js';
+import { readSettingsFile } from '../layout/settings.js';
 import { isAgentRunning } from './agent-launcher.js';
 import { requestChange } from './agent-request.js';
 

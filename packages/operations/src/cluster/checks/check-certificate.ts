@@ -2,9 +2,9 @@
 
 import { type AgentConfig, judgeCertificateFiles } from '@reknit/host/agent';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
-import { isSecure, type Layout } from '../deployment/layout.js';
-import type { FleetHost } from '../fleet/fleet-host.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import type { FleetHost } from '../layout/fleet-host.js';
+import { isSecure, type Layout } from '../layout/layout.js';
 
 /** @throws OperationError */
 export function checkCertificate(tls: AgentConfig['tls'], host: FleetHost | undefined): void {

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { findPageProblems, type PageSpec } from '@reknit/host/agent';
 import { invalidError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { requestChange } from '../agent/agent-request.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 /** Such a channel names no variable and no file, so there is nothing to check. */
 const isPlain = (spec: PageSpec): boolean =>

@@ -3,9 +3,9 @@
 import { createServer } from 'node:net';
 import { type AgentConfig, parseAgentConfig } from '@reknit/host/agent';
 import { invalidError, systemReason } from '../../common/operation-error.js';
-import { type Layout, portIn } from '../deployment/layout.js';
-import type { FleetHost } from '../fleet/fleet-host.js';
-import { configuredKeyspacePorts, keyspaceListeners } from '../store/keyspace-ports.js';
+import type { FleetHost } from '../layout/fleet-host.js';
+import { configuredKeyspacePorts, keyspaceListeners } from '../layout/keyspace-ports.js';
+import { type Layout, portIn } from '../layout/layout.js';
 
 /** Returns a sentence for each node that would refuse to start. Rejects with AgentError or OperationError if the agent would. */
 export async function startRefusals(config: AgentConfig): Promise<readonly string[]> {

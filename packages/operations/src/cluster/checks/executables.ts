@@ -5,7 +5,7 @@ import { envFileEntries, findMissingProgram, instantiate, launchObstacle, type P
 import { backupObstacle, kindObstacle } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { OperationError } from '../../common/operation-error.js';
-import { isFixed } from '../fleet/fleet-host.js';
+import { isFixed } from '../layout/fleet-host.js';
 
 /**
  * @param warn with it, a backup that cannot work is only a warning

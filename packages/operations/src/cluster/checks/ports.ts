@@ -5,9 +5,9 @@ import { instantiate } from '@reknit/launch';
 import { describeTakenPort, holderOf, listenersOn } from '@reknit/linux';
 import { listenObstacle } from '@reknit/proxy';
 import { OperationError } from '../../common/operation-error.js';
-import type { Layout } from '../deployment/layout.js';
-import { isFixed } from '../fleet/fleet-host.js';
-import type { KeyspaceListener } from '../store/keyspace-ports.js';
+import { isFixed } from '../layout/fleet-host.js';
+import type { KeyspaceListener } from '../layout/keyspace-ports.js';
+import type { Layout } from '../layout/layout.js';
 
 const HOST = '127.0.0.1';
 

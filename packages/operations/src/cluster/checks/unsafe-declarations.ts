@@ -8,9 +8,9 @@ import { objectionsTo } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';
-import { readAgentConfig } from '../agent/agent-config.js';
-import { areSameComponents } from '../start/same-components.js';
-import { lineOf, type Misreading, type ReadSettings } from '../start/settings.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { areSameComponents } from '../layout/same-components.js';
+import { lineOf, type Misreading, type ReadSettings } from '../layout/settings.js';
 import { notedMisreadings, noteMisreadings } from './misreading-note.js';
 
 type Components = readonly ProcessComponent[];

@@ -6,9 +6,9 @@ import type { HealthCondition } from '@reknit/health';
 import { componentsDirectory } from '@reknit/host/agent';
 import { unreplicatedInFiles } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { clusterIn } from '../deployment/find-cluster.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { readStatus } from '../status/status.js';
 
 export const primariesOn = (host: string, conditions: readonly HealthCondition[]): readonly HealthCondition[] =>

@@ -4,11 +4,11 @@ import { type BackupListing, type DatabaseRestore, isHistoryName } from '@reknit
 import type { AgentConnection, Operation } from '@reknit/host/agent';
 import { FRESH_MS } from '@reknit/model';
 import { invalidError, OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { askAgent } from '../agent/agent-request.js';
 import { followOperation } from '../agent/follow.js';
 import { siteOf } from '../agent/site.js';
 import { type ClusterChoice, findCluster } from '../deployment/find-cluster.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { requireDatabase } from './switchover.js';
 
 interface Watching {

@@ -12,8 +12,8 @@ import {
 } from '@reknit/host/agent';
 import type { Fleet, ReknitFile } from '@reknit/host/components';
 import { givenPlatform } from '../../common/platform.js';
-import { readAgentConfig } from '../agent/agent-config.js';
-import type { NamedFile } from '../fleet/fleet-host.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import type { NamedFile } from '../layout/fleet-host.js';
 import { assignNames } from './assign-names.js';
 
 /** A host that is down delays a command by this much. The others know its names too. */

@@ -1,9 +1,9 @@
 // Finds the database that `backup` and `restore` mean without `--component`.
 import type { AgentConfig } from '@reknit/host/agent';
 import { orElse } from '../../common/files.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { findCluster } from '../deployment/find-cluster.js';
-import { readReknit } from '../start/settings.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { readReknit } from '../layout/settings.js';
 
 interface Question {
   readonly file?: string | undefined;

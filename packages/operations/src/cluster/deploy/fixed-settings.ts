@@ -4,12 +4,12 @@ import { storageFlagsOf } from '@reknit/config';
 import { type AgentConfig, addressIn, removalOf, rosterIn } from '@reknit/host/agent';
 import type { ClusterSettings, Fleet, ReknitFile } from '@reknit/host/components';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
-import { agentConfigOf, etcdIn } from '../agent/agent-config.js';
-import { hasCluster, isPerHost, type Layout, withStore } from '../deployment/layout.js';
-import { type FleetHost, hostIn, withRecordedHomes } from '../fleet/fleet-host.js';
-import { changesKeyspacePorts, keyspacePortsOf } from '../store/keyspace-ports.js';
-import { changesPlacementFlags, placementFlagsOf } from '../store/placement-flags.js';
-import { changesStorageFlags } from '../store/storage-flags.js';
+import { agentConfigOf, etcdIn } from '../layout/agent-config.js';
+import { type FleetHost, hostIn, withRecordedHomes } from '../layout/fleet-host.js';
+import { changesKeyspacePorts, keyspacePortsOf } from '../layout/keyspace-ports.js';
+import { hasCluster, isPerHost, type Layout, withStore } from '../layout/layout.js';
+import { changesPlacementFlags, placementFlagsOf } from '../layout/placement-flags.js';
+import { changesStorageFlags } from '../layout/storage-flags.js';
 
 const refusal = (what: string, cure: string): OperationError => invalidError(`${what}, which cannot be applied in place`, cure);
 

@@ -15,14 +15,14 @@ import { pinned } from '@reknit/rollout';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import type { Running } from '../databases/database-warnings.js';
 import { deploymentIn, nearestDirectory } from '../deployment/deployment.js';
-import { requireStayingFiles } from '../fleet/staying-files.js';
-import { areSameComponents } from '../start/same-components.js';
+import { areSameComponents } from '../layout/same-components.js';
 import { type ChangeOptions, type ChangeResult, change } from './change.js';
 import { componentsIn, type Hosts, hostsFor, type Share, sharedIn, withUnknownHosts } from './changed-hosts.js';
 import { withCommonVersions } from './common-versions.js';
 import { keptForBackups, withPresentBackups } from './present-backups.js';
 import { hostsOf, onPresentHosts } from './present-hosts.js';
 import { refusePassing, warningOfFiles } from './rollback-refusal.js';
+import { requireStayingFiles } from './staying-files.js';
 
 export interface History {
   readonly dataDir: string;

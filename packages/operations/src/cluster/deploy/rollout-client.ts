@@ -2,9 +2,9 @@ import type { HealthCondition } from '@reknit/health';
 import { type AgentConnection, failedClosingSteps, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
 import type { FleetAnswer, Progress } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { follow } from '../agent/follow.js';
 import type { Site } from '../agent/site.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { warningsOfCallers, warningsOfRegressions } from './failing-callers.js';
 
 export interface RolloutCallbacks {

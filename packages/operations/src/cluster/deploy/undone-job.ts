@@ -6,9 +6,9 @@ import { standingOf } from '@reknit/health';
 import { agentConfigPath, componentsOfRevision, readHistory } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { queryAgent } from '../agent/query-agent.js';
 import type { Running } from '../databases/database-warnings.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { type Answer, componentsIn } from './changed-hosts.js';
 
 /** @param target the name of a component or of an instance @throws OperationError */

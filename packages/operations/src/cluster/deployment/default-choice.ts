@@ -6,7 +6,7 @@ import { shellWord } from '@reknit/base';
 import { orElse } from '../../common/files.js';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { hasLivingAgent, type LastUp, readLastUp, readStarts } from './last-up.js';
 import { locateDirectory, movedFrom } from './moved-directory.js';
 import { NoDeployment, nearbyFleetFolder } from './nearby-fleet.js';

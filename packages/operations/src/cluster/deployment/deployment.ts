@@ -4,16 +4,16 @@ import { resolve } from 'node:path';
 import type { AgentConfig } from '@reknit/host/agent';
 import { environment } from '../../common/platform.js';
 import { warnings } from '../../common/progress.js';
-import { readAgentConfig } from '../agent/agent-config.js';
-import { adviceToStart } from '../checks/require-linux.js';
-import { readSettingsFile } from '../start/settings.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { type Layout, readLayout } from '../layout/layout.js';
+import { refuseOrphanedAgent } from '../layout/left-running.js';
+import { readSettingsFile } from '../layout/settings.js';
 import { chooseDefault } from './default-choice.js';
 import { hasLivingAgent, readStarts, rememberTry } from './last-up.js';
-import { type Layout, readLayout } from './layout.js';
-import { refuseOrphanedAgent } from './left-running.js';
 import { locateDirectory, refuseCopyOfRunning, refuseMovedWhileRunning } from './moved-directory.js';
 import { NoDeployment } from './nearby-fleet.js';
 import { DATA_DEFAULT, dataNamedIn, real } from './project-folder.js';
+import { adviceToStart } from './require-linux.js';
 
 export { DATA_DEFAULT };
 

@@ -7,7 +7,7 @@ import { agentConfigPath, componentsDirectory, readLastKnown } from '@reknit/hos
 import { findRunningInstances, type RunningInstance } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { textOf } from '../../common/files.js';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { movedFrom } from './moved-directory.js';
 
 /** No agent may be running in the directory. */

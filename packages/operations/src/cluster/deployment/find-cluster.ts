@@ -3,14 +3,14 @@
 // endpoints.
 import { invalidError } from '../../common/operation-error.js';
 import { environment } from '../../common/platform.js';
-import { readAgentConfig } from '../agent/agent-config.js';
-import { adviceToStart } from '../checks/require-linux.js';
-import type { ClusterAccess } from '../store/connections.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { clientUrls, readLayout, secretPath } from '../layout/layout.js';
+import type { ClusterAccess } from './connections.js';
 import { chooseDefault } from './default-choice.js';
 import { readLastUp } from './last-up.js';
-import { clientUrls, readLayout, secretPath } from './layout.js';
 import { locateDirectory } from './moved-directory.js';
 import { NoDeployment } from './nearby-fleet.js';
+import { adviceToStart } from './require-linux.js';
 
 export interface FoundCluster extends ClusterAccess {
   readonly dataDir: string | undefined;

@@ -3,7 +3,7 @@
 import { ownRemoval } from '@reknit/host/agent';
 import { readRefusal } from '@reknit/members';
 import { createNodeDisk } from '@reknit/runtime/node';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 /** Returns the cause and the cure if a member refused its last start. Without that cure, another start fails in the same way. */
 export function lastRefusal(dataDir: string): string | undefined {

@@ -5,9 +5,9 @@ import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { agentConfigPath, directoryHeldBy, isSameDirectory } from '@reknit/host/agent';
 import { invalidError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { agentStartedIn, hasRunningPrograms } from '../layout/left-running.js';
 import { hasLivingAgent } from './last-up.js';
-import { agentStartedIn, hasRunningPrograms } from './left-running.js';
 
 /** Returns the path at which the directory was last started, unless it is still there or is a copy. */
 export function movedFrom(dataDir: string): string | undefined {

@@ -1,9 +1,9 @@
 // Finds a `reknit watch` that runs. It is about the whole machine, so it belongs to no folder.
 import { dirname, join } from 'node:path';
 import { orElse } from '../../common/files.js';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { agentStartedIn } from '../layout/left-running.js';
 import { hasLivingAgent, readStarts, statePath } from './last-up.js';
-import { agentStartedIn } from './left-running.js';
 
 export const ROOT_WATCH_DIRECTORY = '/var/lib/reknit-watch';
 

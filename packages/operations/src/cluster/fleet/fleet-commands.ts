@@ -9,11 +9,11 @@ import { type AgentConfig, AgentError, addressesIn, hostsIn, type Peer, peerAt, 
 import { pauseOf } from '@reknit/rollout';
 import { hasCode, invalidError, OperationError, systemReason } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import type { UnknownComponent } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
 import { declaredAt, type Origin, type RemoteHost, type Site } from '../agent/site.js';
 import { NoDeployment } from '../deployment/nearby-fleet.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 export { hostsIn };
 

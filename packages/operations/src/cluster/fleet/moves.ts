@@ -5,11 +5,11 @@ import type { MoveStep, MovesReport } from '@reknit/fleet';
 import type { AgentConnection } from '@reknit/host/agent';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { sleep, uptimeMs } from '../../common/sleep.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { askAgent } from '../agent/agent-request.js';
 import { asLost, follow } from '../agent/follow.js';
 import { agentAt, type Site, siteOf } from '../agent/site.js';
 import { findCluster } from '../deployment/find-cluster.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { isAnythingRunning } from '../start/supervised-cluster.js';
 import { requireHost } from './fleet-commands.js';
 

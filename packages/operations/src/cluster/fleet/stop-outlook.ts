@@ -3,10 +3,10 @@
 import { type Outage, outagesAfterStop } from '@reknit/health';
 import { readShardLayout } from '@reknit/members';
 import { type PlacedShard, shardsIn } from '@reknit/model';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { connectTo } from '../deployment/connections.js';
 import { clusterIn, type FoundCluster } from '../deployment/find-cluster.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { readStatus } from '../status/status.js';
-import { connectTo } from '../store/connections.js';
 
 const SHARDS_TIMEOUT_MS = 3000;
 

@@ -8,7 +8,6 @@ import { type AgentConnection, checkCertificates, type OrderAction, orderGoal } 
 import { type Incident, isClosed } from '@reknit/model';
 import * as v from 'valibot';
 import { OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { ONLY_NEW_EVENTS } from '../agent/agent-launcher.js';
 import { askAgent, instancesNamed } from '../agent/agent-request.js';
 import { followGoal, type GoalWatch } from '../agent/follow-goal.js';
@@ -16,6 +15,7 @@ import { declaredAt, remoteOf, siteOf } from '../agent/site.js';
 import { task } from '../agent/task.js';
 import { refuseUndoneJob } from '../deploy/undone-job.js';
 import { type ClusterChoice, findCluster } from '../deployment/find-cluster.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 export type OrderKind = Exclude<OrderAction, 'approve'>;
 

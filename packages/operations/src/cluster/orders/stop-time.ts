@@ -3,7 +3,7 @@
 import { ENGINE_DEFAULTS } from '@reknit/engine';
 import { HANDOVER_WITHIN_MS } from '@reknit/fleet';
 import type { Systemd } from '@reknit/host/systemd';
-import { configuredComponents, readAgentConfig } from '../agent/agent-config.js';
+import { configuredComponents, readAgentConfig } from '../layout/agent-config.js';
 
 /** This covers the members, and the replacement of an agent that hangs during the stop. */
 const BASE_MS = 120_000;

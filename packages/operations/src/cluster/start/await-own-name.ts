@@ -2,8 +2,8 @@
 import { checkForwardedName, checkOwnName, isDnsName, type NameCheck, waitForName } from '@reknit/runtime/node';
 import { OperationError } from '../../common/operation-error.js';
 import { isAgentRunning } from '../agent/agent-launcher.js';
-import { portIn } from '../deployment/layout.js';
-import type { FleetHost } from '../fleet/fleet-host.js';
+import type { FleetHost } from '../layout/fleet-host.js';
+import { portIn } from '../layout/layout.js';
 
 /** Rejects with OperationError if the time is up. A running agent has bound its addresses already. */
 export async function awaitOwnName(dataDir: string, host: FleetHost | undefined, tell: (text: string) => void): Promise<void> {

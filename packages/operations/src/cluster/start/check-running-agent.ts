@@ -2,13 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { invalidError } from '../../common/operation-error.js';
-import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } from '../agent/agent-config.js';
-import { withDeclaredLinks } from '../deploy/restored-releases.js';
-import type { Layout } from '../deployment/layout.js';
-import { changesKeyspacePorts } from '../store/keyspace-ports.js';
-import { changesPlacementFlags } from '../store/placement-flags.js';
-import { changesStorageFlags } from '../store/storage-flags.js';
-import { areSameComponents } from './same-components.js';
+import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } from '../layout/agent-config.js';
+import { changesKeyspacePorts } from '../layout/keyspace-ports.js';
+import type { Layout } from '../layout/layout.js';
+import { changesPlacementFlags } from '../layout/placement-flags.js';
+import { withDeclaredLinks } from '../layout/restored-releases.js';
+import { areSameComponents } from '../layout/same-components.js';
+import { changesStorageFlags } from '../layout/storage-flags.js';
 
 /** A command that declares no components attaches to those that run. */
 export function checkRunningAgent(

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TlsFiles } from '@reknit/members';
-import { clientUrl, isPerHost, type Layout, nodeDirectory } from '../deployment/layout.js';
-import type { FleetHost } from '../fleet/fleet-host.js';
-import { connectTo } from '../store/connections.js';
+import { connectTo } from '../deployment/connections.js';
+import type { FleetHost } from '../layout/fleet-host.js';
+import { clientUrl, isPerHost, type Layout, nodeDirectory } from '../layout/layout.js';
 import { isLed, readMembers } from '../store/members.js';
 
 interface Planned {

@@ -1,11 +1,11 @@
 // Judges the file of a start for unsafe settings. `config check` does the same.
 import type { ProcessComponent } from '@reknit/kinds';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { unusableNewBackups } from '../checks/check-backup.js';
 import { type Judged, judgeDeclaration } from '../checks/unsafe-declarations.js';
 import { askHosts } from '../databases/instance-names.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import type { ReadSettings } from '../layout/settings.js';
 import type { UpPlan } from './plan-up.js';
-import type { ReadSettings } from './settings.js';
 import { startDeclaration } from './start-declaration.js';
 import { withoutWithdrawn } from './withdrawn-components.js';
 

@@ -1,8 +1,8 @@
 // A new agent stops the programs that its file lacks. For a database, or for all programs, that takes a confirmed `apply`.
 import { invalidError } from '../../common/operation-error.js';
-import { type AgentSettings, configuredComponents } from '../agent/agent-config.js';
 import { graveRemovals, whyNotStartedFrom } from '../deploy/removals.js';
-import { hasRunningPrograms } from '../deployment/left-running.js';
+import { type AgentSettings, configuredComponents } from '../layout/agent-config.js';
+import { hasRunningPrograms } from '../layout/left-running.js';
 
 interface Start extends Pick<AgentSettings, 'components'> {
   readonly file?: string | undefined;

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { readLastKnown } from '@reknit/host/agent';
 import type { Processes } from '@reknit/runtime';
-import type { AgentSettings } from '../agent/agent-config.js';
-import { hasCluster, type Layout } from '../deployment/layout.js';
+import type { AgentSettings } from '../layout/agent-config.js';
+import { hasCluster, type Layout } from '../layout/layout.js';
 import { withFreePrivatePorts } from '../store/own-store.js';
 
 interface Start extends Pick<AgentSettings, 'components'> {

@@ -4,12 +4,12 @@ import { followSecretFile } from '@reknit/host/agent';
 import { createNodeDriver, createNodePlatform, provingPlatform, readRemoval } from '@reknit/members';
 import type { Runtime } from '@reknit/runtime';
 import { sleep } from '../../common/sleep.js';
-import { type AgentSettings, readAgentConfig, specOf } from '../agent/agent-config.js';
 import { requireFreeForKeyspaces, requireFreePorts } from '../checks/ports.js';
-import { type Layout, nodeDirectory, secretPath } from '../deployment/layout.js';
-import { asBoundOn, type FleetHost, nodesOn } from '../fleet/fleet-host.js';
-import { openTls } from '../store/connections.js';
-import { configuredKeyspacePorts, keyspaceListeners } from '../store/keyspace-ports.js';
+import { openTls } from '../deployment/connections.js';
+import { type AgentSettings, readAgentConfig, specOf } from '../layout/agent-config.js';
+import { asBoundOn, type FleetHost, nodesOn } from '../layout/fleet-host.js';
+import { configuredKeyspacePorts, keyspaceListeners } from '../layout/keyspace-ports.js';
+import { type Layout, nodeDirectory, secretPath } from '../layout/layout.js';
 
 const IDENTIFY_MS = 500;
 /** Nodes that are just starting answer a little later. */

@@ -6,6 +6,8 @@ import { invalidError } from '../../common/operation-error.js';
 import { GROW } from '../deploy/fixed-settings.js';
 import { DATA_DEFAULT } from '../deployment/deployment.js';
 import { refuseGrown } from '../deployment/growth-record.js';
+import { componentsOn, type FleetHost, hostAddressesOf, hostIn, withRecordedHomes } from '../layout/fleet-host.js';
+import { keyspacePortsOf, refuseUnfitKeyspacePorts } from '../layout/keyspace-ports.js';
 import {
   type HostAddress,
   hasCluster,
@@ -18,11 +20,9 @@ import {
   refuseContradiction,
   withNodePerHost,
   withStore,
-} from '../deployment/layout.js';
-import { componentsOn, type FleetHost, hostAddressesOf, hostIn, withRecordedHomes } from '../fleet/fleet-host.js';
-import { keyspacePortsOf, refuseUnfitKeyspacePorts } from '../store/keyspace-ports.js';
+} from '../layout/layout.js';
+import { completeSettings } from '../layout/settings.js';
 import { type StoreNeeds, withNeededStore } from '../store/own-store.js';
-import { completeSettings } from './settings.js';
 
 export interface PlanOptions extends Partial<LayoutSettings> {
   readonly data?: string;

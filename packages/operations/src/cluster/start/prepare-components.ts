@@ -8,12 +8,12 @@ import type { RunningInstance } from '@reknit/programs';
 import { isFront } from '@reknit/proxy';
 import type { Runtime } from '@reknit/runtime';
 import { OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { requireExecutables } from '../checks/executables.js';
 import { fileWarnings } from '../checks/file-warnings.js';
 import { requireFreeForComponents, requireListenable } from '../checks/ports.js';
 import { unenforcedLimits } from '../checks/unenforced-limits.js';
 import { leftInstances } from '../deployment/earlier-runs.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 export interface Preparation {
   readonly dataDir: string;

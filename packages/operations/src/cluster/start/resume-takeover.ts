@@ -7,7 +7,7 @@ import { reasonOf } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';
 import { LOCKS } from '../../install/host-paths.js';
 import { isLedByMachine, noteOnGrowth, readGrowthRecord } from '../deployment/growth-record.js';
-import { MAIN } from '../deployment/installation.js';
+import { MAIN } from '../layout/installation.js';
 
 const LOOK_EVERY_MS = 2000;
 /** A takeover that exits with an error needs a person, and each attempt writes that error. */

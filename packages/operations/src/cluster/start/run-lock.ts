@@ -7,11 +7,11 @@ import type { ProcessComponent } from '@reknit/kinds';
 import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { invalidError } from '../../common/operation-error.js';
-import { configuredComponents } from '../agent/agent-config.js';
 import { isAgentRunning } from '../agent/agent-launcher.js';
 import { leftInstances } from '../deployment/earlier-runs.js';
-import { cannotWrite } from '../deployment/layout.js';
-import { areSameComponents } from './same-components.js';
+import { configuredComponents } from '../layout/agent-config.js';
+import { cannotWrite } from '../layout/layout.js';
+import { areSameComponents } from '../layout/same-components.js';
 
 /** @throws OperationError when this name is taken by another command, or by what an earlier one left running */
 export async function acquireRunLock(dataDir: string, component: ProcessComponent, disk: Disk): Promise<void> {

@@ -4,7 +4,7 @@ import { componentsDirectory } from '@reknit/host/agent';
 import { aroundStopOfAll } from '@reknit/programs/containers';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { OperationError } from '../../common/operation-error.js';
-import { readAgentConfig } from '../agent/agent-config.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 
 /** Runs `stop`, which ends the agent. @throws OperationError if Docker has not done what was left for it */
 export async function withContainersSettled<Result>(

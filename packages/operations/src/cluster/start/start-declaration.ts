@@ -2,10 +2,10 @@
 import { resolve } from 'node:path';
 import { digestOfSource } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
-import { type AgentSettings, readAgentConfig } from '../agent/agent-config.js';
 import { withRecordedNames } from '../databases/instance-names.js';
 import { isLedByMachine, readGrowthRecord } from '../deployment/growth-record.js';
-import { componentsOn } from '../fleet/fleet-host.js';
+import { type AgentSettings, readAgentConfig } from '../layout/agent-config.js';
+import { componentsOn } from '../layout/fleet-host.js';
 import type { UpPlan } from './plan-up.js';
 import { type StartComponents, withoutWithdrawn } from './withdrawn-components.js';
 

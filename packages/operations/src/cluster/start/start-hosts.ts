@@ -5,10 +5,10 @@ import type { ReknitFile } from '@reknit/host/components';
 import { orElse } from '../../common/files.js';
 import { invalidError } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';
-import { readAgentConfig } from '../agent/agent-config.js';
-import { type HostAddress, isPerHost, isSpread, type LayoutNode, peerUrl, readLayout } from '../deployment/layout.js';
-import { hostAddressesOf, withRecordedHomes } from '../fleet/fleet-host.js';
-import { connectTo } from '../store/connections.js';
+import { connectTo } from '../deployment/connections.js';
+import { readAgentConfig } from '../layout/agent-config.js';
+import { hostAddressesOf, withRecordedHomes } from '../layout/fleet-host.js';
+import { type HostAddress, isPerHost, isSpread, type LayoutNode, peerUrl, readLayout } from '../layout/layout.js';
 import { isLed, readMembers, STATUS_TIMEOUT_MS } from '../store/members.js';
 import type { UpPlan } from './plan-up.js';
 

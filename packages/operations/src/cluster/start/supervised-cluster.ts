@@ -25,15 +25,17 @@ import { createNodeRuntime } from '@reknit/runtime/node';
 import { formatTimeLeft } from '../../common/format.js';
 import { OperationError } from '../../common/operation-error.js';
 import { poll, sleep } from '../../common/sleep.js';
-import { type AgentSettings, configuredComponents, configuredSecret, writeAgentConfig } from '../agent/agent-config.js';
 import { AgentLauncher, isAgentRunning, type KeptBy } from '../agent/agent-launcher.js';
 import { checkCertificate, notesOfKeptTls, rememberedTls, stillPlain } from '../checks/check-certificate.js';
 import { passwordFileWarnings } from '../checks/file-warnings.js';
-import { requireLinux } from '../checks/require-linux.js';
-import { notesOfKeptReleases } from '../deploy/restored-releases.js';
+import { describeLoss, describeRest, failureOf, NothingStarts } from '../checks/start-failures.js';
+import { type ClusterAccess, connectTo } from '../deployment/connections.js';
 import type { Deployment } from '../deployment/deployment.js';
 import { leftInstances, recordEverReady } from '../deployment/earlier-runs.js';
 import { rememberUp } from '../deployment/last-up.js';
+import { requireLinux } from '../deployment/require-linux.js';
+import { type AgentSettings, configuredComponents, configuredSecret, writeAgentConfig } from '../layout/agent-config.js';
+import { everyClientUrl, type FleetHost } from '../layout/fleet-host.js';
 import {
   hasCluster,
   hideDataFromGit,
@@ -44,9 +46,8 @@ import {
   secretPath,
   updateLayout,
   writeLayout,
-} from '../deployment/layout.js';
-import { everyClientUrl, type FleetHost } from '../fleet/fleet-host.js';
-import { type ClusterAccess, connectTo } from '../store/connections.js';
+} from '../layout/layout.js';
+import { notesOfKeptReleases } from '../layout/restored-releases.js';
 import { refuseSplit, requireEtcdFiles } from '../store/existing-etcd.js';
 import { type MemberView, readMembers } from '../store/members.js';
 import { checkRunningAgent } from './check-running-agent.js';
@@ -54,7 +55,6 @@ import { withRunningDatabases } from './keep-running.js';
 import { layoutToStart } from './layout-to-start.js';
 import { livingNodes, requireFreeForNodes, startsOn, unremovedNodes } from './own-nodes.js';
 import { prepareComponents, stopSurplus } from './prepare-components.js';
-import { describeLoss, describeRest, failureOf, NothingStarts } from './start-failures.js';
 
 export interface ClusterCallbacks {
   readonly onEvent: (event: EngineEvent) => void;

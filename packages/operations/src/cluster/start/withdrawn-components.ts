@@ -4,7 +4,7 @@ import { type AgentConfig, withdrawnIn } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { withReleases } from '@reknit/programs';
 import { isFront } from '@reknit/proxy';
-import { areSameComponents } from './same-components.js';
+import { areSameComponents } from '../layout/same-components.js';
 
 type Components = readonly ProcessComponent[];
 

@@ -5,7 +5,7 @@ import { readLastKnown } from '@reknit/host/agent';
 import { subjectsNamed } from '../agent/agent-request.js';
 import { queryAgent } from '../agent/query-agent.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';
-import { privateMemberIn } from '../deployment/layout.js';
+import { privateMemberIn } from '../layout/layout.js';
 import { readIncidents, type Source } from './incident-source.js';
 import { readStatus } from './status.js';
 

@@ -4,8 +4,8 @@ import { hostname } from 'node:os';
 import { say } from '@reknit/base/codes';
 import type { HealthEvidence, HostEvidence, MemberEvidence } from '@reknit/health';
 import type { AgentStatus } from '@reknit/host/agent';
-import { readAgentConfig } from '../agent/agent-config.js';
 import { lastRefusal } from '../deployment/last-refusal.js';
+import { readAgentConfig } from '../layout/agent-config.js';
 import { isLed, type MemberView } from '../store/members.js';
 
 export interface Answers {

@@ -7,8 +7,8 @@ import { findIncident as findAmong, readLastKnown } from '@reknit/host/agent';
 import { decodeIncident, INCIDENT_PREFIX, type Incident } from '@reknit/model';
 import { OperationError, unreachableError } from '../../common/operation-error.js';
 import { queryAgent } from '../agent/query-agent.js';
+import { connectTo } from '../deployment/connections.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';
-import { connectTo } from '../store/connections.js';
 import { askEtcd, existingEtcdOf } from '../store/existing-etcd.js';
 
 export type Source = 'store' | 'agent' | 'journal';

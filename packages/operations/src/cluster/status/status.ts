@@ -15,13 +15,13 @@ import { unreachableError } from '../../common/operation-error.js';
 import { withOwnDelay } from '../../common/own-delay.js';
 import { givenPlatform } from '../../common/platform.js';
 import { queryAgent } from '../agent/query-agent.js';
+import { connectTo } from '../deployment/connections.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';
-import { clientUrl, isSpread, type Layout, readLayout } from '../deployment/layout.js';
-import { readExternalAgents, type Upgrade } from '../fleet/external-agents.js';
-import { connectTo } from '../store/connections.js';
+import { clientUrl, isSpread, type Layout, readLayout } from '../layout/layout.js';
 import { isLed, type MemberView, readMembers, roleOf, STATUS_TIMEOUT_MS } from '../store/members.js';
 import { askShards, keyspacesKnownAt } from '../store/shards.js';
 import { confirmShards } from './confirm-shards.js';
+import { readExternalAgents, type Upgrade } from './external-agents.js';
 import { evidenceOf } from './health-evidence.js';
 
 export interface ClusterStatus {

@@ -8,22 +8,27 @@ import type { ProcessComponent } from '@reknit/kinds';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { poll } from '../../common/sleep.js';
 import { isOfThisPath, mainOf, replaceRunningAgent, requireQuiet, requireReplaceable } from '../../upgrade/replace-agent.js';
-import { agentConfigOf } from '../agent/agent-config.js';
 import { type AgentProcess, readAgentProcess, requireOwner } from '../agent/agent-process.js';
 import { requestChange } from '../agent/agent-request.js';
 import { followGoal } from '../agent/follow-goal.js';
 import { sharedPorts } from '../checks/check-start.js';
 import { requireFreeForKeyspaces, requireFreePorts } from '../checks/ports.js';
+import { failureOf } from '../checks/start-failures.js';
+import { connectTo } from '../deployment/connections.js';
 import type { Deployment } from '../deployment/deployment.js';
 import { clusterIn } from '../deployment/find-cluster.js';
 import { updateLastUp } from '../deployment/last-up.js';
-import { clientUrl, clientUrls, hasCluster, hideDataFromGit, type Layout, nodeLog, updateLayout } from '../deployment/layout.js';
-import { failureOf } from '../start/start-failures.js';
-import { connectTo } from './connections.js';
-import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf, refuseUnfitKeyspacePorts } from './keyspace-ports.js';
+import { agentConfigOf } from '../layout/agent-config.js';
+import {
+  configuredKeyspacePorts,
+  keyspaceListeners,
+  keyspacePortsOf,
+  refuseUnfitKeyspacePorts,
+} from '../layout/keyspace-ports.js';
+import { clientUrl, clientUrls, hasCluster, hideDataFromGit, type Layout, nodeLog, updateLayout } from '../layout/layout.js';
+import { placementFlagsOf } from '../layout/placement-flags.js';
 import { isLed, readMembers } from './members.js';
 import { accessOf, withNeededStore } from './own-store.js';
-import { placementFlagsOf } from './placement-flags.js';
 
 const SUCCESSOR_WITHIN_MS = 120_000;
 const SERVES_WITHIN_MS = 120_000;

@@ -7,11 +7,11 @@ import { connectToEtcd, type ExistingEtcd, explainRefusal } from '@reknit/member
 import { agentKey } from '@reknit/model';
 import { invalidError, reasonOf } from '../../common/operation-error.js';
 import { transportOption } from '../../common/platform.js';
-import { etcdIn, readAgentConfig } from '../agent/agent-config.js';
 import { requestChange } from '../agent/agent-request.js';
 import type { Deployment } from '../deployment/deployment.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';
-import { type Layout, readLayout, updateLayout } from '../deployment/layout.js';
+import { etcdIn, readAgentConfig } from '../layout/agent-config.js';
+import { type Layout, readLayout, updateLayout } from '../layout/layout.js';
 
 /** A log-in and a read take a fraction of this; an election may be under way. */
 const CALL = { timeoutMs: 2000 };

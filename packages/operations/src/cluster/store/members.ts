@@ -5,7 +5,7 @@ import { failedWithCode, saidBy } from '@reknit/base/codes';
 import { type Client, Code, EtcdError } from '@reknit/client';
 import type { AgentStatus } from '@reknit/host/agent';
 import { withVariableNames } from '../../common/operation-error.js';
-import { type ClusterAccess, connectTo, getFrom } from './connections.js';
+import { type ClusterAccess, connectTo, getFrom } from '../deployment/connections.js';
 
 export interface MemberView {
   readonly endpoint: string;

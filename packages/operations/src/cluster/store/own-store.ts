@@ -5,16 +5,9 @@ import { existsSync } from 'node:fs';
 import type { ProcessComponent } from '@reknit/kinds';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { isListenedOn } from '../checks/ports.js';
-import {
-  hasCluster,
-  type Layout,
-  type LayoutNode,
-  type LayoutSettings,
-  nodeDirectory,
-  planLayout,
-} from '../deployment/layout.js';
-import { completeSettings } from '../start/settings.js';
-import { getFrom } from './connections.js';
+import { getFrom } from '../deployment/connections.js';
+import { hasCluster, type Layout, type LayoutNode, type LayoutSettings, nodeDirectory, planLayout } from '../layout/layout.js';
+import { completeSettings } from '../layout/settings.js';
 
 /** Linux gives none of these to outgoing connections by default, and no common server uses them. */
 const PRIVATE_PORTS = { first: 61_000, pairs: 2000 };

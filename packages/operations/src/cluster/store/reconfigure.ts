@@ -14,9 +14,9 @@ import { invalidError, OperationError, unreachableError } from '../../common/ope
 import type { OnStep } from '../../common/progress.js';
 import { poll, sleep, uptimeMs } from '../../common/sleep.js';
 import { followShardProtocols } from '../../keyspaces/protocol-switch.js';
+import { connectTo } from '../deployment/connections.js';
 import { findCluster } from '../deployment/find-cluster.js';
 import { isInEffect } from './change-outcome.js';
-import { connectTo } from './connections.js';
 
 export interface ReconfigureOptions {
   readonly endpoints?: string;

@@ -10,8 +10,8 @@ import { invalidError, OperationError, reasonOf } from '../../common/operation-e
 import { environment } from '../../common/platform.js';
 import type { OnStep } from '../../common/progress.js';
 import { poll } from '../../common/sleep.js';
+import { type ClusterAccess, httpTo } from '../deployment/connections.js';
 import { findCluster } from '../deployment/find-cluster.js';
-import { type ClusterAccess, httpTo } from './connections.js';
 import { memberNamed, withClient } from './reconfigure.js';
 
 export interface SurvivorOptions {

@@ -1,7 +1,7 @@
 // Asks one member to read and check all that it has stored.
 
 import { orElse } from '../../common/files.js';
-import { type ClusterAccess, getFrom } from './connections.js';
+import { type ClusterAccess, getFrom } from '../deployment/connections.js';
 
 /** A member checks about a hundred thousand rows a second, and fewer under load. */
 const SCRUB_TIMEOUT_MS = 1_800_000;

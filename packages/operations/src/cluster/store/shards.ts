@@ -7,7 +7,7 @@ import { compareShards, type ReplicaComparison } from '@reknit/repair';
 import { createNodeClock } from '@reknit/runtime/node';
 import { reasonOf } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';
-import { type ClusterAccess, connectionOptions, getFrom } from './connections.js';
+import { type ClusterAccess, connectionOptions, getFrom } from '../deployment/connections.js';
 
 const VITALS_TIMEOUT_MS = 1500;
 

@@ -7,8 +7,8 @@ import { orElse } from '../../common/files.js';
 import { OperationError } from '../../common/operation-error.js';
 import { poll } from '../../common/sleep.js';
 import { isAgentRunning } from '../agent/agent-launcher.js';
-import type { Deployment } from './deployment.js';
-import { movedFrom } from './moved-directory.js';
+import type { Deployment } from '../deployment/deployment.js';
+import { movedFrom } from '../deployment/moved-directory.js';
 
 const GONE_WITHIN_MS = 30_000;
 const GONE_POLL_MS = 20;

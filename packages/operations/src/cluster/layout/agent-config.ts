@@ -20,9 +20,10 @@ import {
 import type { ProcessComponent } from '@reknit/kinds';
 import { PRIVATE_STORE_VARIABLE } from '@reknit/runtime/save-memory';
 import * as v from 'valibot';
-import { settleHome } from '../checks/copied-directory.js';
-import { withStartReleases } from '../deploy/restored-releases.js';
-import { MAIN } from '../deployment/installation.js';
+import { settleHome } from './copied-directory.js';
+import { asBoundOn, everyClientUrl, type FleetHost, nodesOn } from './fleet-host.js';
+import { MAIN } from './installation.js';
+import { configuredKeyspacePorts, type KeyspacePorts, keyspaceFlags } from './keyspace-ports.js';
 import {
   cannotWrite,
   clientUrl,
@@ -33,12 +34,11 @@ import {
   nodeLog,
   peerUrl,
   secretPath,
-} from '../deployment/layout.js';
-import { asBoundOn, everyClientUrl, type FleetHost, nodesOn } from '../fleet/fleet-host.js';
-import { areSameComponents } from '../start/same-components.js';
-import { configuredKeyspacePorts, type KeyspacePorts, keyspaceFlags } from '../store/keyspace-ports.js';
-import { configuredPlacementFlags, type PlacementFlags } from '../store/placement-flags.js';
-import { configuredStorageFlags } from '../store/storage-flags.js';
+} from './layout.js';
+import { configuredPlacementFlags, type PlacementFlags } from './placement-flags.js';
+import { withStartReleases } from './restored-releases.js';
+import { areSameComponents } from './same-components.js';
+import { configuredStorageFlags } from './storage-flags.js';
 
 /** A watch has no probe and repairs nothing, and owners report exits at once. So it looks seldom, which saves half of its CPU time. */
 const WATCH_EVERY_MS = 2000;

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AgentConfig } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
 import { invalidError } from '../../common/operation-error.js';
-import { clientUrl, type Layout, type LayoutNode, portIn } from '../deployment/layout.js';
+import { clientUrl, type Layout, type LayoutNode, portIn } from './layout.js';
 
 /** The first node's port for each keyspace that has a listener. */
 export type KeyspacePorts = ReadonlyMap<string, number>;

@@ -9,7 +9,7 @@ import { upstreamsComponentOf } from '@reknit/programs';
 import { frontComponentsOf } from '@reknit/proxy';
 import { numberOf } from '@reknit/rollout';
 import { invalidError } from '../../common/operation-error.js';
-import { type HostAddress, isPerHost, isSpread, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from '../deployment/layout.js';
+import { type HostAddress, isPerHost, isSpread, LAYOUT_DEFAULTS, type Layout, type LayoutNode } from './layout.js';
 
 export interface FleetHost {
   readonly secretFile: string;

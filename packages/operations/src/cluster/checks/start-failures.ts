@@ -3,7 +3,7 @@ import { attempt } from '@reknit/base';
 import { describeWait, type Goal, type Part } from '@reknit/host/agent';
 import { describeRootCause } from '@reknit/model';
 import { OperationError } from '../../common/operation-error.js';
-import { readLayout } from '../deployment/layout.js';
+import { readLayout } from '../layout/layout.js';
 
 function wordsOf({ subject, reason, rootCause, next }: Part): readonly [cause: string, cure: string] {
   const cause = rootCause === undefined ? reason : `${describeRootCause(rootCause)}; ${reason}`;

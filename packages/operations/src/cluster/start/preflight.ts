@@ -17,24 +17,12 @@ import { holderOf, listeningPorts, socketsHeldBy } from '@reknit/linux';
 import { dockerSocketWarnings, ownerOfProcess, setUpObstacle } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { OperationError } from '../../common/operation-error.js';
-import { agentConfigOf } from '../agent/agent-config.js';
-import { withRecordedNames } from '../databases/instance-names.js';
-import { directoryToStart } from '../deployment/deployment.js';
-import { journalledInstances } from '../deployment/earlier-runs.js';
-import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from '../deployment/layout.js';
-import { isFleetFolder } from '../deployment/nearby-fleet.js';
-import { componentsOn } from '../fleet/fleet-host.js';
-import { judgeStart } from '../start/judge-start.js';
-import { type PlanOptions, planUp, type UpPlan } from '../start/plan-up.js';
-import { isMisreading, lineOf, readReknit } from '../start/settings.js';
-import { requireEtcdFiles } from '../store/existing-etcd.js';
-import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from '../store/keyspace-ports.js';
-import { backupWarnings, checkBackupFiles } from './check-backup.js';
-import { checkCertificate, rememberedTls } from './check-certificate.js';
-import { requireOwnAddress, sharedPorts, startRefusals } from './check-start.js';
-import { refuseMissing, requireExecutables, withEnvFiles } from './executables.js';
-import { expressionWarnings } from './expression-warnings.js';
-import { fileWarnings, passwordFileWarnings } from './file-warnings.js';
+import { backupWarnings, checkBackupFiles } from '../checks/check-backup.js';
+import { checkCertificate, rememberedTls } from '../checks/check-certificate.js';
+import { requireOwnAddress, sharedPorts, startRefusals } from '../checks/check-start.js';
+import { refuseMissing, requireExecutables, withEnvFiles } from '../checks/executables.js';
+import { expressionWarnings } from '../checks/expression-warnings.js';
+import { fileWarnings, passwordFileWarnings } from '../checks/file-warnings.js';
 import {
   inUse,
   isListenedOn,
@@ -42,9 +30,21 @@ import {
   requireFreeForKeyspaces,
   requireFreePorts,
   requireListenable,
-} from './ports.js';
-import { unenforcedLimits } from './unenforced-limits.js';
-import { unsafeSettingsOf } from './unsafe-declarations.js';
+} from '../checks/ports.js';
+import { unenforcedLimits } from '../checks/unenforced-limits.js';
+import { unsafeSettingsOf } from '../checks/unsafe-declarations.js';
+import { withRecordedNames } from '../databases/instance-names.js';
+import { directoryToStart } from '../deployment/deployment.js';
+import { journalledInstances } from '../deployment/earlier-runs.js';
+import { isFleetFolder } from '../deployment/nearby-fleet.js';
+import { agentConfigOf } from '../layout/agent-config.js';
+import { componentsOn } from '../layout/fleet-host.js';
+import { configuredKeyspacePorts, keyspaceListeners, keyspacePortsOf } from '../layout/keyspace-ports.js';
+import { nodeDirectory, portIn, readLayout, requireUsableDirectory, secretPath } from '../layout/layout.js';
+import { isMisreading, lineOf, readReknit } from '../layout/settings.js';
+import { requireEtcdFiles } from '../store/existing-etcd.js';
+import { judgeStart } from './judge-start.js';
+import { type PlanOptions, planUp, type UpPlan } from './plan-up.js';
 
 type Check = () => unknown;
 

@@ -2,7 +2,7 @@
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { invalidError, systemReason } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';
-import { LAYOUT_DEFAULTS, type LayoutSettings } from '../deployment/layout.js';
+import { LAYOUT_DEFAULTS, type LayoutSettings } from './layout.js';
 
 /** A value that would not arrive as it was typed. `stored` is a part of the JSON of every declaration that has it. */
 export type Misreading = Problem & { readonly stored: string };
