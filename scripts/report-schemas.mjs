@@ -1,4 +1,4 @@
-// Generates the schemas with which an agent checks the reports of others, from the types of `recovery`. The types lead, because the
+// Generates the schemas with which an agent checks the reports of others, from the types of the engine. The types lead, because the
 // published declarations cannot refer to valibot. A field that is added later must be optional, because older agents do not send it.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
