@@ -2,17 +2,6 @@
 import type { ComponentFields } from '@reknit/config';
 import type { Action } from '@reknit/model';
 
-export {
-  type DeclaredCommand,
-  type Limits,
-  LOG_DEFAULTS,
-  type OutputLog,
-  type ReloadSignal,
-  type StopSignal,
-  subjectsOf,
-  VARIABLES,
-} from '@reknit/config';
-
 export interface ProcessComponent extends Readonly<ComponentFields> {
   /** What its kind adds. It is absent if the kind has neither fields nor actions. */
   readonly kind?: { readonly settings: Readonly<Record<string, unknown>>; readonly actions: readonly Action[] };
