@@ -16,19 +16,25 @@ const classicScript = {
   transformIndexHtml: { order: 'post', handler: (html) => html.replace('type="module"', 'defer').replaceAll(' crossorigin', '') },
 };
 
-/** The English texts list all codes already. Listing them again for the Chinese ones would take a twentieth of the dashboard. */
+/**
+ * The English texts list all codes and the names of their values already. Listing them again for the Chinese ones would take a
+ * fifteenth of the dashboard, so those go by position: `{0}` is the first placeholder of the English text.
+ */
 const codesOnce = {
   name: 'codes once',
   async load(id) {
     if (!id.endsWith('/text/chinese-codes.ts')) return undefined;
     const { runnerImport } = await import('vite');
     const { CHINESE_CODES } = (await runnerImport(id)).module;
-    const texts = Object.keys(CHINESE_CODES)
+    const { TEXTS } = (await runnerImport(join(root, 'packages/base/src/codes/texts.ts'))).module;
+    const placeholder = /\{\w+\}/g;
+    const texts = Object.keys(TEXTS)
       .sort()
-      .map((code) => CHINESE_CODES[code]);
+      .map((code) => CHINESE_CODES[code].replace(placeholder, (name) => `{${TEXTS[code].match(placeholder).indexOf(name)}}`));
     return `import { TEXTS } from '@reknit/base/codes';
-      const texts = ${JSON.stringify(texts)};
-      export const CHINESE_CODES = Object.fromEntries(Object.keys(TEXTS).sort().map((code, at) => [code, texts[at]]));`;
+      const texts = ${JSON.stringify(texts.join('\n'))}.split('\\n');
+      const named = (code, text) => text.replace(${placeholder}, (at) => TEXTS[code].match(${placeholder})[at.slice(1, -1)]);
+      export const CHINESE_CODES = Object.fromEntries(Object.keys(TEXTS).sort().map((code, at) => [code, named(code, texts[at])]));`;
   },
 };
 
