@@ -299,6 +299,19 @@ test('a full disk that nothing ties to the program is told beside its error, but
   expect([cause?.name, cause?.evidence.at(-1)?.text]).toEqual(['new-error', expect.stringContaining('/volume')]);
 });
 
+test.each([
+  ['starting', 12, undefined],
+  ['starting', 60, 'overloaded'],
+  ['failing', 12, 'overloaded'],
+] as const)(
+  'a program that is %s on busy processors, with %i connections in its queue, has the cause %s',
+  (state, queued, name) => {
+    const process = { runningShare: 0.2, runnableShare: 1, isThrottled: false, waits: {} };
+    const clients = { connections: 0, queued, hasOverflow: false, retransmitting: 0, makesProgress: true };
+    expect(causeOf({ ...SILENT, state, process, clients })?.name).toBe(name);
+  },
+);
+
 test('an idle program that accepts nothing is not overloaded, however long its queue is', () => {
   const clients = { connections: 0, queued: 500, hasOverflow: true, retransmitting: 0, makesProgress: false };
   const waiting = { servers: [], holders: [] };

@@ -122,6 +122,8 @@ export const busyLoop: CauseEntry = {
   fromState(facts) {
     const process = hungProcess(facts);
     if (process === undefined || !isBusy(process)) return undefined;
+    // It has begun to take the connections that have waited during its start.
+    if (facts.state === 'starting' && facts.clients?.makesProgress) return undefined;
     return {
       summary: say('cause.busy-loop'),
       support: (process.usualCpuPercent ?? 0) < 70 ? 'observed' : 'guessed',

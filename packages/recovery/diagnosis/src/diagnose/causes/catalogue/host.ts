@@ -101,7 +101,9 @@ export const overloaded: CauseEntry = {
     const { queued, connections, hasOverflow } = clients;
     const isFull = hasOverflow && queued > 0;
     const isCrowded = connections + queued >= CROWD_MIN && (queued > 0 || (process?.runnableShare ?? 0) > 0.9);
-    if (!isCrowded && !isFull && queued < QUEUE_MIN) return undefined;
+    // A program may listen long before it accepts, above all on busy processors. The probes of its start then wait in its queue.
+    const isBackedUp = queued >= QUEUE_MIN && facts.state !== 'starting';
+    if (!isCrowded && !isFull && !isBackedUp) return undefined;
     return {
       summary: say(isFull ? 'cause.overloaded.queue' : 'cause.overloaded'),
       support: 'observed',
