@@ -56,7 +56,7 @@ test('the buttons of the demo freeze and cut off a member, and it comes back', a
   await heading(page, 'All is well').waitFor();
   await button(page, 'Cut off n3').click();
   await page.getByRole('status').getByText('n3 is cut off').waitFor();
-  await stateOf('n3').filter({ hasNotText: 'Serving' }).waitFor();
+  await stateOf('n3').filter({ hasNotText: 'Running' }).waitFor();
 });
 
 // In passive mode a member stays down, so that no state passes before the test has seen it.

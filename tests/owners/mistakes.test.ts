@@ -107,7 +107,7 @@ it('tells each failure once, claims no repair, and ends the alarm of what was me
   expect(status.match(/systemd does not start it again/g)).toHaveLength(1);
   expect(status).not.toMatch(/under way|of 1 instance/);
   await machine.run(`cd /etc; touch ${loops.map((name) => `${name}.conf`).join(' ')}; systemctl reset-failed job`);
-  await until('reknit status | grep "nothing has failed" && reknit status | grep "no open incident"');
+  await until('reknit status | grep "no failure was found" && reknit status | grep "no open incident"');
 });
 
 it('pages the reason for a mistyped name, and says how to end a forgotten watch', async () => {

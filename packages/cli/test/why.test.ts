@@ -2,6 +2,7 @@
 import { codeAndValues, joined, say } from '@reknit/base/codes';
 import { expect, it } from 'vitest';
 import { DISK, HOLDER, LEAK, LOGGED, SLOW, site } from '../../recovery/engine/test/support/examined-programs.js';
+import { conditionLines } from '../src/output/conditions.js';
 import { showWhy } from '../src/output/why.js';
 import { showWhyInFull } from '../src/output/why-story.js';
 import { recordingTerminal } from './support.js';
@@ -115,4 +116,36 @@ it('tells the restart that has helped only for a while among what Reknit has tri
   fail('n1', DISK);
   await pass(15);
   expect(printed(agent.engine.why('n1'), showWhyInFull)).toMatch(/What Reknit has tried\n.*restart of n1, attempt 1: done/);
+});
+
+it('says neither that nothing has failed nor that all is quiet while requests fail', async () => {
+  const { agent, notices, pass } = await site();
+  const told = { summary: 'it keeps logging a new error: KeyError', evidence: [], nextStep: 'reknit logs n1' };
+  notices.push({ subject: 'n1', kind: 'error-surge', since: 0, ...told });
+  await pass(2);
+  const status = conditionLines(recordingTerminal().paint, 'healthy', agent.engine.conditions());
+  expect(status[0]).toBe('  ok: everything runs, but n1 keeps logging new errors');
+  expect(agent.engine.why().brief).toEqual(['n1: new errors are being logged, but no failure has been detected so far']);
+  expect(printed(agent.engine.why('n2'))).toContain('all quiet');
+});
+
+it('does not say that all is quiet below the errors that an examination has just found', async () => {
+  const { agent } = await site();
+  const facts = [{ ...LOGGED, subject: 'n1', at: agent.engine.why().at }];
+  const examinations = [{ subject: 'n1', unavailable: [], facts }];
+  const text = printed({ ...agent.engine.why('n1', undefined, undefined, examinations), examinations });
+  expect(text).toMatch(/n1 is running, but has logged new errors.*n1: new errors are being logged/s);
+  expect(text).not.toContain('all quiet');
+});
+
+it('calls an instance that fails its probes down in status, in why and in its report', async () => {
+  const { fail, pass, agent, conditionOf } = await site();
+  agent.engine.pause({ by: 'ann', forMs: 600_000 });
+  fail('n1');
+  await pass(20);
+  const { health } = agent.engine.status().subjects[0]!;
+  expect(health).toMatchObject({ state: 'down', affectsUsers: true, heldBy: { code: 'restraint.all-paused' } });
+  expect(agent.engine.why('n1').now).toContainEqual(expect.stringMatching(/^n1: down, not acted on: healing is paused/));
+  expect(agent.engine.hostReport()!.subjects[0]!.heldBy).toEqual(health!.heldBy);
+  expect(conditionOf('n1')).toMatchObject({ state: 'down', since: health!.since });
 });

@@ -4,7 +4,7 @@ type Name = 'token' | 'language' | 'theme';
 
 export function recall(name: Name): string | undefined {
   try {
-    return localStorage.getItem(`reknit.${name}`) ?? undefined;
+    return window.localStorage.getItem(`reknit.${name}`) ?? undefined;
   } catch {
     return undefined;
   }
@@ -12,8 +12,8 @@ export function recall(name: Name): string | undefined {
 
 export function remember(name: Name, value: string | undefined): void {
   try {
-    if (value === undefined) localStorage.removeItem(`reknit.${name}`);
-    else localStorage.setItem(`reknit.${name}`, value);
+    if (value === undefined) window.localStorage.removeItem(`reknit.${name}`);
+    else window.localStorage.setItem(`reknit.${name}`, value);
   } catch {
     // See above.
   }

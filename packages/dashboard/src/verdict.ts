@@ -2,7 +2,7 @@
 
 import type { HealthCondition, IncidentRow, Overview } from '@reknit/operations/dashboard-api';
 import type { Text } from './text/chinese.js';
-import { clausesOf } from './text/coded.js';
+import { clausesOf, translated } from './text/coded.js';
 import { type Tone, WORK } from './text/states.js';
 import { t } from './text/translate.js';
 
@@ -39,8 +39,15 @@ const sentenceOf = (condition: HealthCondition): string =>
     ? t('{what} refuses writes', { what: nameOf(condition) })
     : t(condition.isStopped ? '{what} is stopped' : SENTENCES[condition.state], { what: nameOf(condition) });
 
+/** Its state is ok, but the judge has counted the errors in its log. */
+export const logsErrors = ({ code }: HealthCondition): boolean => code === 'component.logs-errors';
+
 export function verdictOf(overview: Overview): { readonly tone: Tone; readonly title: string } {
-  if (overview.health === 'healthy') return { tone: 'ok', title: t('All is well') };
+  if (overview.health === 'healthy') {
+    const logging = overview.conditions.find(logsErrors);
+    if (logging === undefined) return { tone: 'ok', title: t('All is well') };
+    return { tone: 'warn', title: t('{what} keeps logging new errors', { what: nameOf(logging) }) };
+  }
   const [first] = problemsOf(overview);
   const isOutage = overview.health !== 'degraded' || first?.outage || first?.refusesWrites;
   return { tone: isOutage ? 'bad' : 'warn', title: first === undefined ? t('Degraded') : sentenceOf(first) };
@@ -89,11 +96,14 @@ export function workOn(
 ): string {
   const name = { name: subject };
   if (verdict === 'fenced' && phase.kind === 'detected') return t('{name} starts again when the store confirms its host', name);
-  const isRunning = overview.hosts.some(({ subjects }) =>
-    subjects.some((each) => each.subject === subject && each.status?.process),
-  );
-  if (phase.kind === 'planned' && isRunning && rootCause?.confidence === 'confirmed' && !rootCause.restartCures)
+  const own = overview.hosts.flatMap(({ subjects }) => subjects).find((each) => each.subject === subject);
+  if (phase.kind === 'planned' && own?.status?.process && rootCause?.confidence === 'confirmed' && !rootCause.restartCures)
     return t('Not restarting {name} for now, because the cause lies outside it', name);
+  const isDue = ['detected', 'diagnosed', 'planned', 'recovering'].includes(phase.kind);
+  if (isDue && own?.heldBy !== undefined)
+    return t('The repair of {name} is held back: {reason}', { ...name, reason: translated(own.heldBy, own.coded?.heldBy) });
+  // An agent of 0.7.0 reports a pause, but no restraint.
+  if (phase.kind === 'planned' && own?.isPaused) return t('The repair of {name} is paused', name);
   if (phase.kind !== 'escalated' || !overview.conditions.some(({ id }) => id === subject)) return t(WORK[phase.kind], name);
   return clausesOf(lostHostOf(overview, subject)?.loss, 'underWay').join('; ') || t('Reported. Reknit keeps watching it');
 }

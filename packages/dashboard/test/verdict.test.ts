@@ -1,7 +1,7 @@
 // Which incident says what is being done about a condition.
 import type { IncidentRow, Overview } from '@reknit/operations/dashboard-api';
 import { expect, test, vi } from 'vitest';
-import { incidentOf, repairOf, workOn } from '../src/verdict.js';
+import { incidentOf, repairOf, verdictOf, workOn } from '../src/verdict.js';
 
 // The language of Node.js is that of the machine.
 vi.hoisted(() => vi.stubGlobal('navigator', { language: 'en-US' }));
@@ -37,4 +37,21 @@ test('the page of an outage does not say that Reknit has given up while the inst
   const overview = { conditions, hosts: [] } as unknown as Overview;
   expect(workOn(overview, row('component/cron', 'escalated'))).toBe(underWay[0]);
   expect(workOn(overview, GIVEN_UP)).toBe('Reknit cannot repair n1 by itself');
+});
+
+test.each([
+  [{}, 'Preparing the repair of n1'],
+  [{ heldBy: 'healing is paused by ann' }, 'The repair of n1 is held back: healing is paused by ann'],
+  [{ isPaused: true }, 'The repair of n1 is paused'],
+])('a planned repair of a subject with %j is shown as "%s"', (more, text) => {
+  const overview = { conditions: [], hosts: [{ subjects: [{ subject: 'n1', ...more }] }] } as unknown as Overview;
+  expect(workOn(overview, row('n1', 'planned'))).toBe(text);
+});
+
+test('the page does not say that all is well while a component keeps logging new errors', () => {
+  const conditions = [{ kind: 'component', name: 'app', state: 'ok', code: 'component.logs-errors' }];
+  expect(verdictOf({ health: 'healthy', conditions } as unknown as Overview)).toEqual({
+    tone: 'warn',
+    title: 'Component app keeps logging new errors',
+  });
 });

@@ -225,7 +225,7 @@ const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
 /** Prints what the agent is doing, what restrains it, and which other agents it knows. */
 function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   const { paint } = terminal;
-  for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject, agent!)) terminal.line(line);
+  for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject)) terminal.line(line);
   for (const line of (agent?.subjects ?? []).flatMap((each) => stayLines(paint, each))) terminal.line(line);
   for (const each of agent === undefined ? [] : distinctIncidents(agent))
     terminal.line(

@@ -5,10 +5,10 @@ import {
   describeRole,
   type HealthCondition,
   type InstanceRole,
-  type Standing,
+  type SubjectHealth,
+  type SubjectState,
   type SubjectStatus,
-  standingIn,
-  standingOf,
+  stateOf,
 } from '@reknit/health';
 import type { AgentStatus } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
@@ -35,6 +35,7 @@ export interface InstanceRow extends Partial<Usage> {
   readonly name: string;
   readonly pid: number | null;
   readonly state: SubjectStatus['state'];
+  readonly health?: SubjectHealth;
   readonly address: string | null;
   readonly slow?: string;
   readonly isUnprobed?: boolean;
@@ -46,10 +47,11 @@ export interface InstanceRow extends Partial<Usage> {
 export const instanceRows = ({ subjects }: AgentStatus, isNode: (subject: string) => boolean): readonly InstanceRow[] =>
   subjects
     .filter(({ subject }) => !isNode(subject))
-    .map(({ subject, process, state, endpoint, slow, isUnprobed, files }) => ({
+    .map(({ subject, process, state, health, endpoint, slow, isUnprobed, files }) => ({
       name: subject,
       pid: process?.pid || null,
       state,
+      ...(health && { health }),
       address: endpoint.includes('://') ? endpoint : null,
       ...(slow === undefined ? {} : { slow }),
       ...(isUnprobed && { isUnprobed }),
@@ -80,34 +82,22 @@ export function instanceTable(
     rows.map((row) => [
       paint.bold(row.name),
       String(row.pid ?? '–'),
-      paintState(
-        paint,
-        standingAt(agent, agent?.subjects.find(({ subject }) => subject === row.name) ?? { subject: row.name, state: row.state }),
-        row,
-      ),
+      paintState(paint, stateOf(agent?.subjects.find(({ subject }) => subject === row.name) ?? row), row),
       addressOf(row, components) ?? '–',
       ...(isMeasured ? usageCells(row) : []),
     ]),
   );
 }
 
-function standingAt(
-  agent: AgentStatus | undefined,
-  own: Pick<SubjectStatus, 'subject' | 'state' | 'escalated' | 'isOverdue'>,
-): Standing {
-  const reports = agent?.evidence?.hosts.find(({ isLocal }) => isLocal)?.report?.subjects;
-  return standingOf(own, reports?.find(({ subject }) => subject === own.subject)?.activity);
-}
-
-function paintState(paint: Paint, standing: Standing, { slow, isUnprobed }: Partial<InstanceRow> = {}): string {
-  if (standing === 'running' && isUnprobed) return 'running, not probed';
-  if (standing === 'running') return paint.green(standing) + (slow === undefined ? '' : paint.yellow(', slow'));
-  return (standing === 'down' ? paint.red : standing === 'degraded' ? paint.yellow : paint.dim)(standing);
+function paintState(paint: Paint, state: SubjectState, { slow, isUnprobed }: Partial<InstanceRow> = {}): string {
+  if (state === 'running' && isUnprobed) return 'running, not probed';
+  if (state === 'running') return paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'));
+  return (state === 'down' ? paint.red : state === 'degraded' ? paint.yellow : paint.dim)(state);
 }
 
 /** The agent gives every port as a URL, but only a probe of that port shows that the program speaks HTTP there. */
 export function addressOf({ name, state, address }: InstanceRow, components: readonly ProcessComponent[]): string | undefined {
-  if (standingIn(state) === 'elsewhere' || address === null) return undefined;
+  if (state === 'elsewhere' || address === null) return undefined;
   if (!address.startsWith('http')) return address;
   const { host, port } = new URL(address.replace(/^https?:/, 'tcp:'));
   const component = components.find((each) => subjectsOf(each).includes(name));
@@ -133,16 +123,16 @@ function formatUptime(ms: number | undefined): string {
 }
 
 /** Returns the agent's own summary, which `why` and `incident` show too. It is empty for a healthy subject. */
-export function subjectLines(paint: Paint, status: SubjectStatus, agent: AgentStatus): readonly string[] {
+export function subjectLines(paint: Paint, status: SubjectStatus): readonly string[] {
   const { subject, reason, heldBy, escalated, summary = reason, next } = status;
-  const standing = standingAt(agent, status);
-  if (standing === 'finished' && escalated === undefined) return [];
+  const state = stateOf(status);
+  if (state === 'finished' && escalated === undefined) return [];
   if (summary === undefined || (reason ?? heldBy ?? escalated) === undefined) return [];
   // The condition of a unit or a container has told the rest.
   if (status.isOwned && heldBy === undefined) return [];
-  const word = paintState(paint, standing);
+  const word = paintState(paint, state);
   // The word in front already names the state.
-  const text = summary.replace(new RegExp(`^${standingOf(status)}(?:: |, )`), '');
+  const text = summary.replace(new RegExp(`^${state}(?:: |, )`), '');
   return [`  ${word}  ${subject}  ${text}${next === undefined || text.includes(next) ? '' : `; next:  ${next}`}`];
 }
 

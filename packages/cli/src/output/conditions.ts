@@ -1,12 +1,12 @@
 // The first lines of `reknit status`: the verdict, and each condition that is not ok with its reason and its next command.
 
 import {
-  describeState,
   type Health,
   type HealthCondition,
-  noticesAmong,
+  noticesToShow,
   nounOf,
   problemsAmong,
+  summarizeHealth,
   warningsAmong,
 } from '@reknit/health';
 import { describeRootCause } from '@reknit/model';
@@ -14,30 +14,18 @@ import { labelledLines, lossLines, noticeLines, rowsOfAccount } from './causes.j
 import type { Paint } from './terminal.js';
 
 export function conditionLines(paint: Paint, health: Health, conditions: readonly HealthCondition[]): readonly string[] {
-  const colour = health === 'healthy' ? paint.green : health === 'degraded' ? paint.yellow : paint.red;
+  const has = (code: string): boolean => health === 'healthy' && conditions.some((each) => each.code === code);
+  // Nobody knows whether a service is healthy that has no probe, or that keeps logging new errors.
+  const word = has('component.unprobed') || has('component.logs-errors') ? 'ok' : health;
+  const colour =
+    health === 'degraded' || has('component.logs-errors') ? paint.yellow : health === 'healthy' ? paint.green : paint.red;
   const problems = health === 'unreachable' ? [] : problemsAmong(conditions);
   const lines = [
     ...problems.flatMap((condition) => linesOf(paint, condition, problems)),
-    ...noticesAmong(conditions)
-      // The condition of its component tells a regression.
-      .filter(({ isWeak, kind }) => !isWeak && kind !== 'regression')
-      .flatMap((notice) => noticeLines(paint, notice)),
+    ...noticesToShow(conditions).flatMap((notice) => noticeLines(paint, notice)),
     ...warningsAmong(conditions).map((text) => `  ${paint.yellow('warning'.padEnd(STATE_WIDTH))}  ${text}`),
   ];
-  // Nobody knows whether a service without a probe is healthy.
-  const word = health === 'healthy' && conditions.some(({ code }) => code === 'component.unprobed') ? 'ok' : health;
-  return [`  ${colour(`${word}: ${summaryOf(health, conditions, problems)}`)}`, ...(lines.length === 0 ? [] : ['', ...lines])];
-}
-
-function summaryOf(health: Health, conditions: readonly HealthCondition[], problems: readonly HealthCondition[]): string {
-  const hasMembers = conditions.some(({ kind }) => kind === 'member');
-  if (health === 'unreachable') return hasMembers ? 'neither a member nor an agent answers' : 'no agent answers';
-  const [first] = problems;
-  if (first !== undefined) return describeState(first);
-  const unprobed = conditions.filter(({ code }) => code === 'component.unprobed').length;
-  if (unprobed > 0) return `nothing has failed; ${unprobed} running, not probed`;
-  if (conditions.every(({ kind }) => kind === 'host')) return 'no program or service is known here yet';
-  return hasMembers ? 'every member answers and follows one leader' : 'every instance is running, and every condition is ok';
+  return [`  ${colour(`${word}: ${summarizeHealth(health, conditions)}`)}`, ...(lines.length === 0 ? [] : ['', ...lines])];
 }
 
 const STATE_WIDTH = 'degraded'.length;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { means, type Said } from '@reknit/base/codes';
-import { standingOf } from '@reknit/health';
+import { stateOf } from '@reknit/health';
 import { type AgentStatus, isStopping } from '@reknit/host/agent';
 import { isClosed, isFailover, isPlannedChange } from '@reknit/model';
 import {
@@ -105,7 +105,7 @@ function ofAgent(
     return `A human is needed for ${[...new Set(givenUp.map(({ subject }) => subject))].join(', ')}: see  ${next}`;
   }
   const begins = [
-    ...new Set([...subjects.filter((each) => standingOf(each) === 'starting').map(({ subject }) => subject), ...unled]),
+    ...new Set([...subjects.filter((each) => stateOf(each) === 'starting').map(({ subject }) => subject), ...unled]),
   ];
   if (begins.length > 0) return `Still starting: ${begins.join(', ')}. Ask again in a moment.`;
   const { length } = open.filter((each) => !isPlannedChange(each));

@@ -1,5 +1,5 @@
 // What the schemas of several commands share.
-import { described, integer, list, number, oneOf, text, texts } from '@reknit/host/commands';
+import { CODED, described, flag, integer, list, number, oneOf, text, texts } from '@reknit/host/commands';
 import * as v from 'valibot';
 
 type Fields<Entries extends v.ObjectEntries> = v.InferOutput<v.ObjectSchema<Entries, undefined>>;
@@ -43,7 +43,32 @@ export const TIME = integer('milliseconds since 1970');
 export const PID = v.nullable(integer());
 export const PROTOCOL = oneOf(['raft', 'paxos', 'zab']);
 export const MEMBER_ROLE = oneOf(['leader', 'follower', 'learner', 'no leader', 'unreachable', 'removed']);
-export const INSTANCE = { name: text(), pid: PID, state: text(), address: v.nullable(text()) };
+export const INSTANCE = {
+  name: text(),
+  pid: PID,
+  state: text('what its supervisor is doing; `health` says whether it is well'),
+  health: v.optional(
+    v.object({
+      state: oneOf([
+        'running',
+        'degraded',
+        'down',
+        'starting',
+        'stopping',
+        'stopped',
+        'finished',
+        'elsewhere',
+        'removed',
+        'unknown',
+      ]),
+      reason: v.optional(v.object({ text: text(), ...CODED, next: v.optional(text('the command to type')) })),
+      since: number('when this state began, in milliseconds since the epoch'),
+      affectsUsers: flag('clients that turn to this instance fail now'),
+      heldBy: v.optional(object({ text: text(), ...CODED }, 'what holds its repair back')),
+    }),
+  ),
+  address: v.nullable(text()),
+};
 export const PLAN = v.nullable(
   object(
     { id: text(), what: text(), phase: oneOf(['planned', 'catching up', 'stopping']), missing: texts() },

@@ -7,6 +7,7 @@ import { componentLink } from '../route.js';
 import { summaryOf, translated } from '../text/coded.js';
 import { agentTime, capitalised } from '../text/format.js';
 import { t } from '../text/translate.js';
+import { logsErrors } from '../verdict.js';
 import { Ago, Card, Fact } from './basics.js';
 
 type RootCause = NonNullable<HealthCondition['rootCause']>;
@@ -83,9 +84,11 @@ export function CauseCard({ of }: { of: Recorded }): JSX.Element | null {
 }
 
 export function Notices({ conditions, weak }: { conditions: readonly HealthCondition[]; weak?: 'hidden' }): JSX.Element | null {
-  const notices = conditions
-    .flatMap((condition) => condition.notices ?? [])
-    .filter(({ isWeak }) => !(isWeak && weak === 'hidden'));
+  const notices = conditions.flatMap((condition) =>
+    (condition.notices ?? []).filter(
+      ({ kind, isWeak }) => !isWeak || weak !== 'hidden' || (kind === 'error-surge' && logsErrors(condition)),
+    ),
+  );
   if (notices.length === 0) return null;
   return (
     <Card title={t('Notices')}>

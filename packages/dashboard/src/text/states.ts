@@ -1,11 +1,11 @@
 // The word and the colour of each state that the agent reports.
 import type {
-  Activity,
   HealthCondition,
   HostView,
   Incident,
   Operation,
   Rollout,
+  SubjectState,
   SubjectView,
 } from '@reknit/operations/dashboard-api';
 import type { Text } from './chinese.js';
@@ -20,22 +20,24 @@ export const CONDITIONS: Readonly<Record<HealthCondition['state'], Look>> = {
   unknown: ['plain', 'Unknown'],
 };
 
-export const conditionLook = ({ state, isStopped }: HealthCondition): Look =>
-  isStopped ? ACTIVITIES.stopped : CONDITIONS[state];
+export const conditionLook = ({ state, isStopped }: HealthCondition): Look => (isStopped ? SUBJECTS.stopped : CONDITIONS[state]);
 
-const ACTIVITIES: Readonly<Record<Activity, Look>> = {
-  serving: ['ok', 'Serving'],
-  impaired: ['warn', 'Impaired'],
-  failing: ['bad', 'Failing'],
+const SUBJECTS: Readonly<Record<SubjectState, Look>> = {
+  running: ['ok', 'Running'],
+  degraded: CONDITIONS.degraded,
+  down: CONDITIONS.down,
+  unknown: CONDITIONS.unknown,
   starting: ['busy', 'Starting'],
+  stopping: ['busy', 'Stopping'],
   stopped: ['plain', 'Stopped'],
   finished: ['ok', 'Finished'],
   elsewhere: ['plain', 'On another host'],
+  removed: ['plain', 'Removed'],
 };
 
-export function lookOf({ isReporting }: HostView, { activity, isFenced }: SubjectView): Look {
+export function lookOf({ isReporting }: HostView, { state, isFenced }: SubjectView): Look {
   if (!isReporting) return CONDITIONS.unknown;
-  return isFenced ? ['bad', 'Fenced'] : ACTIVITIES[activity];
+  return isFenced ? ['bad', 'Fenced'] : SUBJECTS[state];
 }
 
 export const PHASES: Readonly<Record<Incident['phase']['kind'], Look>> = {

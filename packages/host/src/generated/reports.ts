@@ -51,6 +51,8 @@ export const SUBJECT_REPORT = v.object({
   component: v.optional(text),
   activity: v.picklist(['serving', 'impaired', 'failing', 'starting', 'stopped', 'finished', 'elsewhere']),
   problem: v.optional(PROBLEM),
+  forMs: v.optional(time),
+  heldBy: v.optional(v.object({ text: v.string(), ...CODED })),
   rootCause: v.optional(ROOT_CAUSE),
   facts: v.optional(list(BASE_FACT)),
   notices: v.optional(list(SUBJECT_NOTICE)),

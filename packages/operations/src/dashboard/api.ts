@@ -7,7 +7,7 @@
 
 import type { Coded } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/engine';
-import type { Activity, Health, HealthCondition, SubjectStatus } from '@reknit/health';
+import type { Health, HealthCondition, SubjectState, SubjectStatus } from '@reknit/health';
 import type { Operation, Revision } from '@reknit/host/agent';
 import type { DeployedRelease, Incident } from '@reknit/model';
 import type { Pause } from '@reknit/repair';
@@ -15,7 +15,7 @@ import type { Change, Progress, Rollout } from '@reknit/rollout';
 import type { Action } from './actions.js';
 import type { Refusal, RefusalCode } from './refusal.js';
 
-export type { Action, Activity, Change, Health, HealthCondition, Incident, Operation, Pause, Refusal, RefusalCode, Rollout };
+export type { Action, Change, Health, HealthCondition, Incident, Operation, Pause, Refusal, RefusalCode, Rollout, SubjectState };
 
 /** A `GET` takes `request` as its query, and a `POST` as a JSON body. Any status but 200 comes with a `Refusal`. */
 export interface Routes {
@@ -105,9 +105,12 @@ export interface SubjectView {
   readonly subject: string;
   /** It is absent for a member of the store. */
   readonly component?: string | undefined;
-  readonly activity: Activity;
+  /** The same word as in `reknit status`. */
+  readonly state: SubjectState;
   readonly problem?: string | undefined;
-  readonly coded?: { readonly problem: Coded } | undefined;
+  /** What holds its repair back, such as a pause. */
+  readonly heldBy?: string | undefined;
+  readonly coded?: { readonly problem: Coded; readonly heldBy: Coded } | undefined;
   readonly next?: string | undefined;
   readonly isPaused: boolean;
   /** Its pause is not just that of its host. */

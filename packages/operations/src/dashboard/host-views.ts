@@ -1,7 +1,15 @@
 // Lists each member and instance under the host that has it. It appears twice only if two processes of it serve.
 import { codeAndValues } from '@reknit/base/codes';
-import { isServing } from '@reknit/fleet';
-import { type HostEvidence, isReporting, type SubjectReport, type SubjectStatus } from '@reknit/health';
+import {
+  type HostEvidence,
+  isElsewhere,
+  isReporting,
+  isServing,
+  type SubjectReport,
+  type SubjectStatus,
+  stateIn,
+  stateOf,
+} from '@reknit/health';
 import type { HostView } from './api.js';
 
 /** The time that is left of one pause differs by less within a report. */
@@ -26,7 +34,7 @@ export function hostViews(
   for (const host of hosts)
     for (const report of host.report?.subjects ?? []) {
       const rank = rankOf(host, report);
-      if (report.activity !== 'elsewhere' && rank < (owners.get(report.subject)?.rank ?? Number.POSITIVE_INFINITY))
+      if (!isElsewhere(report) && rank < (owners.get(report.subject)?.rank ?? Number.POSITIVE_INFINITY))
         owners.set(report.subject, { host, rank });
     }
   return hosts.map((host) => {
@@ -37,19 +45,24 @@ export function hostViews(
       name,
       isLocal,
       isReporting: isReporting(host),
-      subjects: here.map(({ subject, component, activity, problem, maintenanceMs = 0, isFenced }) => ({
-        subject,
-        component,
-        activity,
-        problem: problem?.text,
-        coded: problem && { problem: codeAndValues(problem) },
-        next: problem?.next,
-        isPaused: Math.max(maintenanceMs, hostPauseMs) > ageMs,
-        hasOwnPause: maintenanceMs > Math.max(hostPauseMs + SAME_PAUSE_MS, ageMs),
-        isFenced,
-        isLeader: component === undefined ? subject === leader : undefined,
-        status: isLocal ? own.find((each) => each.subject === subject) : undefined,
-      })),
+      subjects: here.map((each) => {
+        const { subject, component, problem, heldBy, maintenanceMs = 0, isFenced } = each;
+        const status = isLocal ? own.find((one) => one.subject === subject) : undefined;
+        return {
+          subject,
+          component,
+          state: status === undefined ? stateIn(each) : stateOf(status),
+          problem: problem?.text,
+          heldBy: heldBy?.text,
+          coded: problem && { problem: codeAndValues(problem), heldBy: codeAndValues(heldBy ?? {}) },
+          next: problem?.next,
+          isPaused: Math.max(maintenanceMs, hostPauseMs) > ageMs,
+          hasOwnPause: maintenanceMs > Math.max(hostPauseMs + SAME_PAUSE_MS, ageMs),
+          isFenced,
+          isLeader: component === undefined ? subject === leader : undefined,
+          status,
+        };
+      }),
     };
   });
 }

@@ -2,11 +2,11 @@
 import { codeAndValues, say, textOf, type Wording } from '@reknit/base/codes';
 import {
   deriveConditions,
-  describeState,
   type EngineStatus,
   type HealthCondition,
   healthOf,
   problemsAmong,
+  summarizeHealth,
   warningsAmong,
 } from '@reknit/health';
 import type { DashboardSources } from '@reknit/host/agent';
@@ -42,6 +42,7 @@ export class Overviews {
     const evidence = engine.evidence() ?? { now: Date.now(), hosts: [] };
     const conditions = deriveConditions(evidence);
     const problems = problemsAmong(conditions);
+    const health = healthOf(conditions);
     const status = engine.status();
     const { rollout, restraint, waitingFor, leftMs } = specification.report;
     const onsets = problems.map(({ id }) => evidence.now - (engine.lastingMs(id) ?? Number.NaN));
@@ -49,8 +50,8 @@ export class Overviews {
     const warnings = warningsOf(status);
     return {
       now: Math.round(evidence.now),
-      health: healthOf(conditions),
-      summary: problems[0] === undefined ? 'every condition is ok' : describeState(problems[0]),
+      health,
+      summary: summarizeHealth(health, conditions),
       conditions,
       problems: problems.map(({ id }) => id),
       since: Object.fromEntries(problems.flatMap((problem, at) => sinceOf(problem, onsets[at]!, open))),
@@ -104,9 +105,13 @@ const withoutTimes = (name: string, value: unknown): unknown =>
   name === 'now' || name === 'evidenceAt' || name === 'since' ? undefined : value;
 
 /** An incident may be older than this agent. @param noticedAt not a number if the agent has not noticed it yet */
-function sinceOf({ id, name }: HealthCondition, noticedAt: number, open: readonly IncidentRow[]): readonly [string, number][] {
+function sinceOf(
+  { id, name, since = Number.NaN }: HealthCondition,
+  noticedAt: number,
+  open: readonly IncidentRow[],
+): readonly [string, number][] {
   const own = open.filter(({ subject }) => subject === id || subject === name || subject.replace(/-\d+$/, '') === name);
-  const known = [noticedAt, ...own.map(({ onset }) => onset)].filter(Number.isFinite);
+  const known = [noticedAt, since, ...own.map(({ onset }) => onset)].filter(Number.isFinite);
   return known.length === 0 ? [] : [[id, Math.round(Math.min(...known))]];
 }
 

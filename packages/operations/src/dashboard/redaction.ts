@@ -18,7 +18,7 @@ const READ_AGAIN_AFTER_MS = 10_000;
 const IDENTIFIERS: ReadonlySet<string> = new Set([
   ...['id', 'incident', 'fingerprint', 'next', 'causedBy', 'calls', 'problems', 'storeToken'],
   ...['name', 'subject', 'subjects', 'localSubjects', 'component', 'host', 'nextOn', 'members', 'unavailable', 'leader'],
-  ...['kind', 'phase', 'state', 'health', 'activity', 'outcome', 'action', 'verdict', 'fault', 'code', 'source', 'encoding'],
+  ...['kind', 'phase', 'state', 'health', 'outcome', 'action', 'verdict', 'fault', 'code', 'source', 'encoding'],
 ]);
 
 export class Redaction {

@@ -1,6 +1,6 @@
 // Says what each step of a change of hosts still waits for. Each function returns undefined once there is fresh evidence of the outcome.
 
-import { isReporting } from '@reknit/health';
+import { isElsewhere, isReporting, stateIn } from '@reknit/health';
 import type { RosterHost } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { lacksMajority } from '@reknit/model';
@@ -46,12 +46,12 @@ export function whyNotServing(seen: Survey, components: readonly Pick<ProcessCom
     .filter(({ component }) => components.some(({ name }) => name === component));
   const silent = seen.roster.hosts.filter(({ name }) => reportOf(seen, name) === undefined);
   const settled = reports.filter(
-    ({ activity, placedOn }) =>
-      ['serving', 'impaired', 'stopped', 'finished'].includes(activity) || silent.some(({ name }) => name === placedOn),
+    (each) =>
+      ['running', 'degraded', 'stopped', 'finished'].includes(stateIn(each)) || silent.some(({ name }) => name === each.placedOn),
   );
   const open = reports.filter(({ subject }) => settled.every((each) => each.subject !== subject));
-  const first = open.find(({ activity }) => activity !== 'elsewhere') ?? open[0];
-  return first && `${first.subject}: ${first.problem?.text ?? first.activity}`;
+  const first = open.find((each) => !isElsewhere(each)) ?? open[0];
+  return first && `${first.subject}: ${first.problem?.text ?? stateIn(first)}`;
 }
 
 /** A host that has just started takes the fleet's revision a moment later. */

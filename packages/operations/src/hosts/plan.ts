@@ -5,7 +5,7 @@
 
 import { hasKeptCopy } from '@reknit/engine';
 import { lostByChange, type RoleReport, refusalOfLoss } from '@reknit/failover';
-import { type Outage, outagesAfterStop } from '@reknit/health';
+import { isServing, type Outage, outagesAfterStop } from '@reknit/health';
 import type { RosterHost } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { lacksMajority, sayKeptFiles } from '@reknit/model';
@@ -165,9 +165,7 @@ export function lastCopiesOn(situation: Situation, old: RosterHost): readonly La
     });
   const volatile = on(situation, old).filter((each) => each.policy.state === 'volatile' && !isDatabase(each));
   const memories = (report?.subjects ?? [])
-    .filter(
-      ({ component, activity }) => ['serving', 'impaired'].includes(activity) && volatile.some(({ name }) => name === component),
-    )
+    .filter((each) => isServing(each) && volatile.some(({ name }) => name === each.component))
     .map(({ subject: name }) => ({ name, text: `${name} keeps its state only in memory`, isLost: true }));
   const kept = keptCopiesOn(seen, old).map(({ subject: name }) => ({
     name,

@@ -1,7 +1,7 @@
 // Asks the agent and the members what a change of hosts depends on, and answers questions about that.
 import type { ConfiguredMember } from '@reknit/client';
 import type { RoleReport } from '@reknit/failover';
-import { type HostEvidence, type HostReport, isReporting } from '@reknit/health';
+import { type HostEvidence, type HostReport, isElsewhere, isReporting } from '@reknit/health';
 import { addressIn, type Roster, type RosterHost } from '@reknit/host/agent';
 import { readShardLayout } from '@reknit/members';
 import { type PlacedShard, shardsIn } from '@reknit/model';
@@ -61,7 +61,7 @@ export const primaryOf = (seen: Survey, database: string): RoleReport | undefine
 export function memberOn({ members, hosts }: Survey, host: RosterHost): ConfiguredMember | undefined {
   const ofOthers = hosts
     .flatMap((each) => (each.name !== host.name && isReporting(each) ? each.report.subjects : []))
-    .flatMap(({ subject, activity }) => (activity === 'elsewhere' ? [] : subject));
+    .flatMap((each) => (isElsewhere(each) ? [] : each.subject));
   const here = members.filter(({ peerUrls }) => peerUrls.some((url) => url.includes(`//${addressIn(host.address)}:`)));
   return here.find(({ name }) => !ofOthers.includes(name));
 }

@@ -4,7 +4,7 @@
 import { hostname } from 'node:os';
 import { FLOOR_LEVEL } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
-import { isRunning } from '@reknit/health';
+import { isReady } from '@reknit/health';
 import { type AgentStatus, readOlderCommand } from '@reknit/host/agent';
 import { createNodeProcesses } from '@reknit/runtime/node';
 import { type AgentProcess, readAgentProcess, requireOwner } from '../cluster/agent/agent-process.js';
@@ -137,7 +137,7 @@ async function restartMember(
 /** @throws OperationError unless each program that ran before still has its process */
 function reportPrograms(dataDir: string, before: AgentStatus, after: AgentStatus, { onStep }: UpgradeOptions): void {
   const programs = readAgentConfig(dataDir)?.components?.flatMap(subjectsOf) ?? [];
-  const ran = before.subjects.filter((each) => isRunning(each) && programs.includes(each.subject));
+  const ran = before.subjects.filter((each) => isReady(each) && programs.includes(each.subject));
   const pidOf = (name: string): number | undefined => after.subjects.find(({ subject }) => subject === name)?.process?.pid;
   const lost = ran.filter(({ subject, process }) => pidOf(subject) !== process?.pid).map(({ subject }) => subject);
   if (lost.length > 0)

@@ -1,5 +1,6 @@
 // One look at the units and containers of this machine: which are broken now, and why. It changes nothing, and connects to no service.
 
+import { judgeSubject, type SubjectFacts } from '@reknit/health';
 import { componentFor } from '@reknit/host/agent';
 import { type Examination, type RootCause, sayExit } from '@reknit/model';
 import { createOwners, discover, type FoundService, type Lack, type Owner, type Owners, type ServiceState } from '@reknit/owners';
@@ -50,31 +51,41 @@ function isSuspect(state: ServiceState, { processes }: Runtime): boolean {
   return state.phase !== 'running' || state.health?.status === 'unhealthy' || isFrozen || mayBeLooping(state);
 }
 
-function judge(
+/** Describes a service as an agent would know it. One look has no incident, so it names a failure itself. */
+function factsOf(
+  subject: string,
   state: ServiceState,
   finding: OwnedFinding | undefined,
   loop: string | undefined,
-): Pick<LookedService, 'state' | 'reason'> {
+): SubjectFacts {
   const { phase, end, health } = state;
   const { report, symptom } = finding ?? {};
-  if (symptom !== undefined && phase !== 'restarting') return { state: 'failing', reason: symptom };
-  if (report?.state === 'stopped' || report?.state === 'missing') {
-    // Without the journal, a start that has timed out looks like a stop that has.
-    if (end?.reason === 'unknown' && end.detail !== undefined)
-      return { state: 'down', reason: `its start or its stop has failed (${end.detail})` };
-    return { state: 'stopped', reason: report.reason.text };
+  const common = { subject, now: Date.now(), isProbed: health !== undefined };
+  if (symptom !== undefined && phase !== 'restarting') return { ...common, phase: 'living', symptom };
+  if (report?.state === 'finished') return { ...common, phase: 'finished' };
+  if (report === undefined || report.state === 'running') {
+    if (health?.status === 'starting')
+      return { ...common, phase: 'starting', detail: { text: 'its health check has not passed yet' } };
+    return { ...common, phase: 'living', symptom: health?.status === 'unhealthy' ? 'its health check fails' : undefined };
   }
-  if (phase === 'restarting' && end?.reason === 'failure')
-    return { state: 'down', reason: `it keeps crashing: ${sayExit(end.exit).text}` };
-  if (phase === 'restarting' && loop !== undefined) return { state: 'down', reason: loop };
-  if (report?.state === 'failed') return { state: 'down', reason: report.reason.text };
-  if (report?.state === 'pending') return { state: 'changing', reason: report.reason.text };
-  if (report?.state === 'unknown') return { state: 'unknown', reason: report.reason.text };
-  if (health?.status === 'unhealthy') return { state: 'failing', reason: 'its health check fails' };
-  if (health?.status === 'starting') return { state: 'changing', reason: 'its health check has not passed yet' };
-  return health === undefined
-    ? { state: 'running', reason: 'not probed' }
-    : { state: 'healthy', reason: 'by its own health check' };
+  const isStopped = report.state === 'stopped' || report.state === 'missing';
+  // Without the journal, a start that has timed out looks like a stop that has.
+  const ofStop =
+    end?.reason === 'unknown' && end.detail !== undefined ? `its start or its stop has failed (${end.detail})` : undefined;
+  const ofRestart = end?.reason === 'failure' ? `it keeps crashing: ${sayExit(end.exit).text}` : loop;
+  const ofEnd = report.state === 'failed' ? report.reason : undefined;
+  const failure = isStopped ? ofStop : phase === 'restarting' ? ofRestart : ofEnd;
+  return { ...common, phase: isStopped ? 'parked' : 'held', owner: { ...report, failure } };
+}
+
+/** Puts the judge's answer into the documented words of `--json`, which also tell whether there is a process or a health check. */
+function wordsFor(facts: SubjectFacts): Pick<LookedService, 'state' | 'reason'> {
+  const { state, reason } = judgeSubject(facts).health;
+  const text = facts.detail?.text ?? reason?.text ?? 'it has finished';
+  if (state === 'running' || state === 'degraded')
+    return facts.isProbed ? { state: 'healthy', reason: 'by its own health check' } : { state: 'running', reason: 'not probed' };
+  if (state === 'down') return { state: facts.phase === 'living' ? 'failing' : 'down', reason: text };
+  return { state: state === 'starting' ? 'changing' : state === 'unknown' ? state : 'stopped', reason: text };
 }
 
 export const isBroken = ({ state }: Pick<LookedService, 'state'>): boolean => ['failing', 'down', 'unknown'].includes(state);
@@ -107,7 +118,7 @@ export async function lookAtMachine(
     const state = states[index]!;
     if (state instanceof Error) return { ...service, state: 'unknown', reason: state.message };
     const finding = findings.find(({ component }) => component === service.component);
-    const verdict = judge(state, finding, symptoms.get(service.component));
+    const verdict = wordsFor(factsOf(service.component, state, finding, symptoms.get(service.component)));
     const details = {
       rootCause: finding?.examination?.rootCause,
       facts: finding?.examination?.facts,

@@ -6,7 +6,15 @@ import { say, type Wording, withCode } from '@reknit/base/codes';
 import type { Question, Testimony } from '@reknit/diagnosis/causes';
 import type { InstanceBackup, SwitchoverOrder } from '@reknit/failover';
 import type { ControllerDuties, ControllerElection, MoveRequests, StopGuard } from '@reknit/fleet';
-import type { EngineStatus, HealthCondition, HealthEvidence, HostReport, MemberAnswers, Notice } from '@reknit/health';
+import type {
+  EngineStatus,
+  HealthCondition,
+  HealthEvidence,
+  HostReport,
+  MemberAnswers,
+  Notice,
+  SubjectStatus,
+} from '@reknit/health';
 import { deriveConditions } from '@reknit/health';
 import type { StopOutcome } from '@reknit/model';
 import { BACKUP_SUBJECT, type Incident, isFinal, NO_STORE, onWallClock, RequestRefused, shiftedFacts } from '@reknit/model';
@@ -30,6 +38,7 @@ import type { Switchover } from './roles/switchover-order.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
 import { statusAfterDefect, subjectStatus } from './status.js';
 import { type Answering, processOf, type RepairOrder } from './supervisor/contract.js';
+import type { Supervisor } from './supervisor.js';
 import { Tracer } from './tracer.js';
 import { createUpstreams } from './upstreams.js';
 import { HealthWatch } from './watch/health-watch.js';
@@ -152,15 +161,7 @@ export class Engine {
   }
 
   status(): EngineStatus {
-    const subjects = this.#host.readOnly(() =>
-      [...this.#host.supervisors.values()].map(
-        (each) =>
-          this.#host.defects.guard(each.subject, () => ({
-            ...subjectStatus(this.#host, each, this.#executor.viewOf(each.subject)),
-            ...this.#replication?.statusOf(each.subject),
-          })) ?? statusAfterDefect(this.#host, each),
-      ),
-    );
+    const subjects = this.#host.readOnly(() => [...this.#host.supervisors.values()].map((each) => this.#statusOf(each)));
     const killSwitch = this.#host.killSwitch?.read();
     const controller = this.#election.known();
     const unsharedRestraints = this.#placement?.whyUnshared();
@@ -447,6 +448,16 @@ export class Engine {
     await this.#shutdown.awaitRestarts();
     await this.#replication?.whenExitsObserved();
     return outcomes;
+  }
+
+  #statusOf(supervisor: Supervisor): SubjectStatus {
+    const [host, { judge }, { subject }] = [this.#host, this.#executor, supervisor];
+    const { health } = judge.judge(supervisor);
+    const read = (): SubjectStatus => ({
+      ...subjectStatus(host, supervisor, this.#executor.viewOf(subject), health),
+      ...this.#replication?.statusOf(subject),
+    });
+    return host.defects.guard(subject, read) ?? statusAfterDefect(host, supervisor, judge.judge(supervisor).health);
   }
 
   async #begin(subjects: readonly string[]): Promise<void> {

@@ -15,6 +15,7 @@ import { LiveView } from './host-view.js';
 import type { EngineOptions } from './options.js';
 import { relayIncident } from './relay.js';
 import type { Reporter } from './reporter.js';
+import { SubjectJudge } from './subject-judge.js';
 import {
   type Command,
   type Effect,
@@ -51,6 +52,7 @@ const UNPACED: ReadonlySet<Command['kind']> = new Set<Command['kind']>(['start',
 
 export class Executor {
   readonly examiner: Examiner;
+  readonly judge: SubjectJudge;
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #monitor: HealthMonitor;
@@ -72,6 +74,7 @@ export class Executor {
     this.#onStep = onStep;
     this.examiner = new Examiner(host, (subject, input) => this.send(subject, input));
     host.examinations = this.examiner;
+    this.judge = new SubjectJudge(host, (subject) => this.viewOf(subject));
     this.#monitor = new HealthMonitor(host, (subject, process, judgement) =>
       this.send(subject, { kind: 'health', process, judgement }),
     );

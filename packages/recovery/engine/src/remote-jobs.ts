@@ -6,6 +6,7 @@ import type { Millis } from '@reknit/base';
 import type { FleetLink } from '@reknit/fleet';
 import { FIRST_SEEN_WITHIN_MS } from '@reknit/fleet';
 import type { HostEvidence, SubjectReport } from '@reknit/health';
+import { isElsewhere, isServing } from '@reknit/health';
 import type { AwaitedJobs, HostContext } from './host-context.js';
 
 /** `unheard` means that its host may still be starting. */
@@ -54,10 +55,8 @@ export class RemoteJobs implements AwaitedJobs {
       job,
       hosts.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0)),
     );
-    const claims = [
-      ...new Map(instances.filter(({ activity }) => activity !== 'elsewhere').map((each) => [each.subject, each])).values(),
-    ];
-    const serves = reportsOf(dependant, hosts).some(({ activity }) => activity === 'serving' || activity === 'impaired');
+    const claims = [...new Map(instances.filter((each) => !isElsewhere(each)).map((each) => [each.subject, each])).values()];
+    const serves = reportsOf(dependant, hosts).some(isServing);
     if (serves || (claims.length > 0 && !claims.some(({ isAwaited }) => isAwaited === true))) {
       this.#over.add(job);
       return 'over';

@@ -1,22 +1,27 @@
 // Reads a subject's status from its supervisor.
 
-import { codeAndValues, joined, say, textOf, type Wording } from '@reknit/base/codes';
-import type { SubjectStatus } from '@reknit/health';
-import { standingIn, standingOf } from '@reknit/health';
+import { codeAndValues, type Wording } from '@reknit/base/codes';
+import type { SubjectHealth, SubjectState, SubjectStatus } from '@reknit/health';
 import type { Incident } from '@reknit/model';
 import { describeSlowness } from '@reknit/model';
 import { describeReasons, type Reason } from '@reknit/repair';
 import type { HostContext } from './host-context.js';
+import { restraintsOn, whyLeftDown } from './subject-judge.js';
 import { processOf, type State, type SubjectView } from './supervisor/contract.js';
 import { startLimitMs } from './supervisor/starts.js';
 import type { Supervisor } from './supervisor.js';
 
-export function subjectStatus(host: HostContext, supervisor: Supervisor, view: SubjectView): SubjectStatus {
+export function subjectStatus(
+  host: HostContext,
+  supervisor: Supervisor,
+  view: SubjectView,
+  health: SubjectHealth,
+): SubjectStatus {
   const { subject, state, incident, handedOver } = supervisor;
   const process = mainProcessOf(host, supervisor);
-  const reasons = state.kind === 'elsewhere' ? host.places.whyNotMoved(subject) : supervisor.heldBy(view);
-  const why = whyDown(host, supervisor, reasons);
-  const reason = why && textOf(why);
+  const reasons = restraintsOn(host, supervisor, view);
+  const why = whyLeftDown(host, supervisor, reasons);
+  const reason = why?.text;
   const slow = state.kind === 'living' ? describeSlowness(host.signals(subject)) : undefined;
   const unlisted = state.kind === 'living' ? host.upstreams?.whyUnlisted(subject) : undefined;
   const next = reasons[0]?.next;
@@ -26,6 +31,7 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     subject,
     endpoint: host.driver.endpoint(subject),
     state: state.kind,
+    health: onWallClock(host, health),
     ...(process === undefined ? {} : { process }),
     ...(state.kind === 'living' ? { bootId: state.boot.bootId } : {}),
     ...(incident === undefined ? {} : { incident: incident.id }),
@@ -44,10 +50,15 @@ export function subjectStatus(host: HostContext, supervisor: Supervisor, view: S
     ...(isPendingJob ? { isPendingJob } : {}),
     ...(spentJob && { spentJob }),
     ...(spentJob && state.kind === 'finished' && host.jobs.hasPassed(subject) && { isPassedJob: true }),
-    summary: `${summaryOf(supervisor, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
+    summary: `${summaryOf(supervisor, health.state, reason, reasons)}${slow === undefined ? '' : `, slow: ${slow}`}`,
     restarts: supervisor.restarts,
   };
 }
+
+const onWallClock = (host: HostContext, health: SubjectHealth): SubjectHealth => ({
+  ...health,
+  since: Math.round(health.since + host.skewMs()),
+});
 
 /** The engine knows an invocation by its first process, but another one may have taken over. */
 function mainProcessOf({ driver }: HostContext, { subject, state }: Supervisor): SubjectStatus['process'] {
@@ -76,10 +87,22 @@ const startOf = (state: State, view: SubjectView): Pick<SubjectStatus, 'startLim
     : {};
 
 /** It asks no driver. */
-export function statusAfterDefect({ defects }: HostContext, { subject, state, restarts }: Supervisor): SubjectStatus {
+export function statusAfterDefect(
+  host: HostContext,
+  { subject, state, restarts }: Supervisor,
+  health: SubjectHealth,
+): SubjectStatus {
   const process = processOf(state);
-  const summary = `${standingIn(state.kind)}, but ${defects.describe(subject)}`;
-  return { subject, endpoint: '', state: state.kind, ...(process && { process }), summary, restarts };
+  const summary = `${health.state}: ${host.defects.describe(subject)}`;
+  return {
+    subject,
+    endpoint: '',
+    state: state.kind,
+    health: onWallClock(host, health),
+    ...(process && { process }),
+    summary,
+    restarts,
+  };
 }
 
 function codesOf(why: Wording = '', reasons: readonly Reason[] = []): Pick<SubjectStatus, 'coded'> {
@@ -92,26 +115,14 @@ function examinationOf({ examinations }: HostContext, subject: string): Pick<Sub
   return { ...(rootCause && { rootCause }), ...(examinations?.awaited(subject) !== undefined && { isBeingExamined: true }) };
 }
 
-function whyDown(
-  { places, driver }: HostContext,
-  { subject, state, refusal }: Supervisor,
+function summaryOf(
+  { state, incident, handedOver }: Supervisor,
+  word: SubjectState,
+  reason: string | undefined,
   reasons: readonly Reason[],
-): Wording | undefined {
-  const owner = reasons.length === 0 && state.kind !== 'halted' && 'reason' in state ? driver.ownerReport(subject) : undefined;
-  if (owner !== undefined) return owner.reason;
-  if (state.kind === 'held') return reasons.length === 0 ? say('instance.unblocked') : joined(reasons);
-  if (state.kind === 'elsewhere') return places.elsewhere(subject) ?? 'is about to start here';
-  if (state.kind === 'starting') return driver.whyNotReady(subject);
-  if (refusal !== undefined && (state.kind === 'waiting' || state.kind === 'launching'))
-    return say('incident.cannot-start', { reason: refusal });
-  if (state.kind === 'halted') return { text: state.reason, ...codeAndValues(state) };
-  return 'reason' in state ? state.reason : undefined;
-}
-
-function summaryOf({ state, incident, handedOver }: Supervisor, reason: string | undefined, reasons: readonly Reason[]): string {
+): string {
   const untold = reasons.filter(({ text }) => reason?.includes(text) !== true);
   const record = incident ?? handedOver;
-  const word = standingOf({ state: state.kind, ...(handedOver && { escalated: handedOver.id }), ...overdueOf(state) });
   return [
     reason === undefined ? word : reason.startsWith(`${word} `) ? reason : `${word}: ${reason}`,
     untold.length === 0 ? '' : `${state.kind === 'living' ? ', not acted on' : ''}: ${describeReasons(untold)}`,

@@ -14,7 +14,7 @@ import {
   testimonyOf,
   traceFailure,
 } from '@reknit/diagnosis/causes';
-import { type HostEvidence, isReporting, type SubjectReport } from '@reknit/health';
+import { type HostEvidence, isReporting, type SubjectReport, serves, stateIn } from '@reknit/health';
 import type { Examination } from '@reknit/model';
 import { type BaseFact, receivedAt, shiftedFacts } from '@reknit/model';
 import type { Rollout } from '@reknit/rollout';
@@ -226,11 +226,12 @@ function placesOn(host: HostEvidence, hostCount: number): readonly ReportedPlace
   const { subjects = [], replicas = [] } = host.report ?? {};
   const isHeard = isReporting(host);
   return subjects.flatMap((report) => {
-    const { subject, component, activity, isUnplaced, isJob, listens = [], calls = [], standsFor } = report;
-    if (component === undefined || activity === 'elsewhere' || (activity === 'finished' && !isJob) || isUnplaced) return [];
+    const { subject, component, isUnplaced, isJob, listens = [], calls = [], standsFor } = report;
+    const state = stateIn(report);
+    if (component === undefined || state === 'elsewhere' || (state === 'finished' && !isJob) || isUnplaced) return [];
     const isReplica = replicas.some((each) => each.subject === subject && each.term === undefined);
-    const isServing = isHeard && activity === 'serving';
-    const job = isJob ? (activity === 'failing' ? 'failed' : 'sound') : undefined;
+    const isServing = isHeard && state === 'running';
+    const job = isJob ? (state === 'down' ? 'failed' : 'sound') : undefined;
     return {
       subject,
       component,
@@ -250,11 +251,12 @@ function placesOn(host: HostEvidence, hostCount: number): readonly ReportedPlace
 }
 
 /** An agent that does not answer may still have reported the cause of an instance that fails. */
-function fromReport({ report: { activity, rootCause }, isHeard }: ReportedPlace, absence: Said): Testimony {
-  const state = isHeard && (activity === 'serving' || activity === 'impaired') ? 'passing' : 'failing';
+function fromReport({ report, isHeard }: ReportedPlace, absence: Said): Testimony {
+  const { rootCause } = report;
+  const state = isHeard && serves(stateIn(report)) ? 'passing' : 'failing';
   const cause = isHeard && rootCause?.chain === undefined ? rootCause : undefined;
   return {
-    signs: { state, clues: [], isWaiting: false, isPartial: isHeard && activity !== 'stopped' },
+    signs: { state, clues: [], isWaiting: false, isPartial: isHeard && stateIn(report) !== 'stopped' },
     leads: [],
     cause,
     absence,

@@ -2,15 +2,17 @@
 // quiet.
 
 import { codeAndValues, hasPart, means, type Said, say } from '@reknit/base/codes';
-import type { EngineStatus, SubjectStatus } from '@reknit/health';
 import {
   causeChain,
   conditionsNamed,
   describeBriefly,
   describeCondition,
+  type EngineStatus,
   type HealthCondition,
   noticesAmong,
   problemsAmong,
+  type SubjectStatus,
+  stateOf,
 } from '@reknit/health';
 import type { BaseFact, LogEnd, RootCause, SubjectNotice } from '@reknit/model';
 import {
@@ -60,6 +62,7 @@ export interface Why {
 
 /** A person can read this many entries without scrolling. */
 const SHOWN_MAX = 20;
+const UNDETECTED = 'no failure has been detected so far';
 
 interface Known {
   readonly memory: Memory;
@@ -104,7 +107,7 @@ export function whyOf(known: Known, subject?: string): Why {
     name === subject ||
     (subject !== undefined &&
       concerns(name) &&
-      known.status.subjects.some((each) => each.subject === name && each.state !== 'elsewhere'));
+      known.status.subjects.some((each) => each.subject === name && stateOf(each) !== 'elsewhere'));
   const names = [subject, ...known.status.subjects.map((each) => each.subject)];
   const covered = names.filter(isCovered).map((name) => (name === undefined ? 'reknit why' : `reknit why ${name}`));
   const unasked = conditions.map((each) =>
@@ -184,7 +187,7 @@ const isQuiet = ({ incident, escalated, heldBy, slow }: SubjectStatus): boolean 
   (incident ?? escalated ?? heldBy ?? slow) === undefined;
 
 const isUneventful = ({ status, memory, at }: Known, name: string | undefined): boolean =>
-  status.subjects.some((each) => each.subject === name && each.state === 'living' && isQuiet(each)) &&
+  status.subjects.some((each) => each.subject === name && stateOf(each) === 'running' && isQuiet(each)) &&
   [...memory.incidents.values()].every((each) => each.subject !== name || isPlannedChange(each)) &&
   restraintsIn(memory, at).every(({ scope }) => scope !== name);
 
@@ -202,11 +205,13 @@ interface Scope {
 function situation(known: Known, { concerns, covered }: Scope, quietMs: number, form: Form): string[] {
   const { status, hasStore, conditions } = known;
   const subjects = status.subjects.filter(({ subject }) => concerns(subject));
-  const isInOrder = ({ state }: SubjectStatus): boolean =>
-    state === 'living' || state === 'finished' || (state === 'elsewhere' && subjects.length > 1);
+  const isInOrder = (each: SubjectStatus): boolean =>
+    ['running', 'finished'].includes(stateOf(each)) || (stateOf(each) === 'elsewhere' && subjects.length > 1);
   const unquiet = subjects.filter((each) => !isQuiet(each) || !isInOrder(each));
   const restraints = restraintsOn(known, concerns);
-  const ofBackup = status.open.filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject)).map(standingOfBackup);
+  const ofBackup = status.open
+    .filter(({ subject }) => subject === BACKUP_SUBJECT && concerns(subject))
+    .map(describeBackupIncident);
   const problems = problemsAmong(conditions).filter(({ id }) => id !== BACKUP_SUBJECT || ofBackup.length === 0);
   if (unquiet.length + ofBackup.length + problems.length > 0) {
     const unwell = unquiet.map((each) => ({
@@ -216,19 +221,50 @@ function situation(known: Known, { concerns, covered }: Scope, quietMs: number, 
     const told =
       form === 'brief'
         ? [...describeBriefly(problems, unwell), ...ofBackup]
-        : [...unquiet.map((each) => standing(each, covered)), ...ofBackup, ...problems.map(describeCondition)];
+        : [...unquiet.map((each) => describeSubject(each, covered)), ...ofBackup, ...problems.map(describeCondition)];
     return [...restraints, ...(hasStore ? alone(status) : []), ...told];
   }
   if (subjects.length === 0 && conditions.length > 0) return [...restraints, ...conditions.map(describeCondition)];
   if (subjects.length === 0 && concerns(BACKUP_SUBJECT) && status.subjects.length > 0) return ['backup: no incident is open'];
   const databases = conditions.filter(({ roles, backup }) => (roles ?? backup) !== undefined).map(describeCondition);
-  // An examination can find a cause before enough probes have failed.
-  const suspects = known.examinations?.filter(({ rootCause }) => rootCause !== undefined).map(({ subject }) => subject) ?? [];
-  const verdict =
-    suspects.length > 0
-      ? `${suspects.join(', ')}: a cause was found, but no failure has been detected so far`
-      : `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects, known)}`;
-  return [...restraints, ...databases, verdict];
+  const doubts = describeDoubts(known, subjects);
+  const quiet = `all quiet for ${formatSeconds(quietMs)}: ${describeQuiet(subjects, known)}`;
+  return [...restraints, ...databases, ...(doubts.length > 0 ? doubts : [quiet])];
+}
+
+/** The judge finds these subjects running, but the same answer shows signs of trouble, so it must not call them quiet. */
+function describeDoubts(
+  { conditions, examinations = [], isProbed }: Known,
+  subjects: readonly SubjectStatus[],
+): readonly string[] {
+  const notices = noticesAmong(conditions);
+  const showing = (kind: BaseFact['kind']): readonly string[] =>
+    examinations
+      .filter(({ facts = [] }) => facts.some((each) => each.kind === kind && !each.isCalm))
+      .map(({ subject }) => subject);
+  const logging = [
+    ...subjects.filter(({ health }) => means(health?.reason, 'instance.logs-errors')).map(({ subject }) => subject),
+    ...notices.filter(({ kind }) => kind === 'error-surge').map(({ subject }) => subject),
+    ...showing('error'),
+  ];
+  const isUnprobed = (name: string): boolean => subjects.some(({ subject }) => subject === name) && !isProbed(name);
+  const doubts: readonly (readonly [names: readonly string[], text: string])[] = [
+    // An examination can find a cause before enough probes have failed.
+    [
+      examinations.flatMap(({ subject, rootCause }) => (rootCause === undefined ? [] : subject)),
+      `a cause was found, but ${UNDETECTED}`,
+    ],
+    [logging.filter(isUnprobed), 'new errors are being logged, and no probe checks whether it serves'],
+    [logging, `new errors are being logged, but ${UNDETECTED}`],
+    [
+      [...showing('probe'), ...notices.flatMap(({ subject, isWeak }) => (isWeak ? [] : subject))],
+      `there are signs of trouble, but ${UNDETECTED}`,
+    ],
+  ];
+  return doubts.flatMap(([names, text], at) => {
+    const untold = new Set(names.filter((name) => doubts.slice(0, at).every(([earlier]) => !earlier.includes(name))));
+    return untold.size === 0 ? [] : `${[...untold].join(', ')}: ${text}`;
+  });
 }
 
 function describeQuiet(subjects: readonly SubjectStatus[], { isProbed }: Known): string {
@@ -237,9 +273,9 @@ function describeQuiet(subjects: readonly SubjectStatus[], { isProbed }: Known):
     return names.length === 0 ? [] : [`${names.join(', ')} ${text}`];
   };
   const parts = [
-    ...named('running and answering', ({ state, subject }) => state === 'living' && isProbed(subject)),
-    ...named('running, not probed', ({ state, subject }) => state === 'living' && !isProbed(subject)),
-    ...named('finished with exit code 0', ({ state }) => state === 'finished'),
+    ...named('running and answering', (each) => stateOf(each) === 'running' && isProbed(each.subject)),
+    ...named('running, not probed', (each) => stateOf(each) === 'running' && !isProbed(each.subject)),
+    ...named('finished with exit code 0', (each) => stateOf(each) === 'finished'),
   ];
   return parts.join('; ') || 'everything runs on other hosts';
 }
@@ -269,10 +305,13 @@ function restraintsOn({ status, memory, at }: Known, concerns: (subject: string)
   return [...thrown, ...spoken, ...(status.unsharedRestraints === undefined ? [] : [status.unsharedRestraints])];
 }
 
-const standingOfBackup = ({ id, subject, phase }: Incident): string =>
+const describeBackupIncident = ({ id, subject, phase }: Incident): string =>
   `${subject}: ${'reason' in phase ? phase.reason : phase.kind}; next:  reknit incident ${id}`;
 
-function standing({ subject, state, summary = state, escalated, next }: SubjectStatus, covered: readonly string[]): string {
+function describeSubject(
+  { subject, state, summary = state, escalated, next }: SubjectStatus,
+  covered: readonly string[],
+): string {
   const command = next ?? (escalated === undefined ? undefined : `reknit incident ${escalated}`);
   return `${subject}: ${summary}${command === undefined || covered.includes(command) || summary.includes(command) ? '' : `; next:  ${command}`}`;
 }

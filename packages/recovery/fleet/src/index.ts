@@ -14,7 +14,7 @@ export type { HostRestraint } from './placement/host-restraint.js';
 export type { Movable, Place } from './placement/place.js';
 export { NOTHING_MOVES, type PlacementControl } from './placement/placement-control.js';
 export { FIRST_SEEN_WITHIN_MS } from './placement/plan-moves.js';
-export { type Cover, coverOf, isServing, type PlannedStop } from './serving.js';
+export { type Cover, coverOf, type PlannedStop } from './serving.js';
 export { type GuardedStop, type Objection, StopGuard, type StopGuardOptions, StopRefused } from './stop-guard.js';
 export { confirmReload } from './upstreams/confirm-reload.js';
 export type { ReloadProgress, UpstreamFile, UpstreamsDriver, UpstreamsMemory, UpstreamsOptions } from './upstreams/contract.js';

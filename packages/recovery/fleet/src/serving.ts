@@ -1,15 +1,11 @@
 // What it means that an instance serves, and whether another would serve in its place. stop-guard.ts acts on the answer.
 
-import { type HostEvidence, isFresh, isReporting, type SubjectReport } from '@reknit/health';
+import { type HostEvidence, isElsewhere, isFresh, isReporting, isServing, type SubjectReport, stateIn } from '@reknit/health';
 import { componentOf } from '@reknit/model';
-
-/** This is the word of its host. An instance that has just begun to hang still counts, so the guard also probes it. */
-export const isServing = (report: SubjectReport | undefined): boolean =>
-  report?.activity === 'serving' || report?.activity === 'impaired';
 
 /** Nothing waits for an instance that is not meant to run. */
 export const isKeptDown = (report: SubjectReport | undefined): boolean =>
-  report?.activity === 'finished' || (report?.activity === 'stopped' && report.isStranded !== true);
+  report !== undefined && (stateIn(report) === 'finished' || (stateIn(report) === 'stopped' && report.isStranded !== true));
 
 export interface PlannedStop {
   readonly subject: string;
@@ -43,9 +39,7 @@ type Confirm = (host: HostEvidence, subject: string) => Promise<boolean | undefi
 function awaitedSiblings({ subject, isRestoring }: PlannedStop, hosts: readonly HostEvidence[]): readonly string[] {
   const siblingsOn = ({ report }: HostEvidence): readonly string[] =>
     (report?.subjects ?? [])
-      .filter(
-        (each) => each.subject !== subject && each.activity !== 'elsewhere' && componentOf(each.subject) === componentOf(subject),
-      )
+      .filter((each) => each.subject !== subject && !isElsewhere(each) && componentOf(each.subject) === componentOf(subject))
       .map((each) => each.subject);
   const isAnyLost = hosts.some((host) => !isFresh(host) && host.hasLeft !== true && siblingsOn(host).length > 0);
   return isAnyLost || isRestoring !== true ? hosts.flatMap(siblingsOn) : [];
@@ -58,7 +52,7 @@ export async function coverOf(stop: PlannedStop, hosts: readonly HostEvidence[],
   const copies = hosts
     .filter(isReporting)
     .flatMap((host) => host.report.subjects.map((report) => ({ host, report })))
-    .filter(({ report }) => report.activity !== 'elsewhere');
+    .filter(({ report }) => !isElsewhere(report));
   const own = copies.find(
     ({ host, report }) => report.subject === stop.subject && (stop.host === undefined ? host.isLocal : host.name === stop.host),
   );

@@ -24,7 +24,6 @@ export {
 export { deriveConditions, localEvidence } from './conditions/derive.js';
 export {
   ACTIVITIES,
-  type Activity,
   type AgentReport,
   type Alarm,
   type BackupEvidence,
@@ -46,10 +45,25 @@ export {
   type StoreReport,
   type SubjectReport,
 } from './conditions/evidence.js';
+export { judgeSubject, type SubjectJudgement, stateOfPhase } from './conditions/judge.js';
 export { isCurrent, reportOfLayout } from './conditions/keyspaces.js';
 export { type Outage, outagesAfterStop } from './conditions/outlook.js';
+export { weightOf } from './conditions/recurring-crashes.js';
 export { markOf } from './conditions/revisions.js';
 export { describeRole, withRoles } from './conditions/roles.js';
+export type { AbsenceFacts, ProcessFacts, RoleHold, StopFacts, SubjectFacts } from './conditions/subject-facts.js';
+export {
+  encodeState,
+  isElsewhere,
+  isOnItsWay,
+  isServing,
+  type ReportedState,
+  type SubjectHealth,
+  type SubjectState,
+  serves,
+  stateIn,
+} from './conditions/subject-state.js';
+export { noticesToShow, summarizeHealth } from './conditions/summary.js';
 export type { Backend, FileReport, UpstreamsReport } from './conditions/upstreams-report.js';
 export { Publisher } from './incidents/publisher.js';
 export { type Chapter, chapterOf, type Mark, type Span } from './incidents/timeline.js';
@@ -71,5 +85,4 @@ export {
   SETTLED_MS,
 } from './pages/paging.js';
 export { RefusalError, retryAfterOf } from './pages/refusal.js';
-export { isFailedJob, isGivenUp, isRunning, type Standing, standingIn, standingOf } from './standing.js';
-export { type EngineStatus, isWell, type SubjectStatus } from './status.js';
+export { type EngineStatus, isFailedJob, isGivenUp, isReady, isWell, type SubjectStatus, stateOf } from './status.js';

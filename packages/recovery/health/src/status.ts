@@ -1,15 +1,20 @@
-// The one description of a subject's state. `status`, `why` and `incident` all show it, so they cannot contradict each other.
+// What an agent tells of its subjects: the judge's answer, and what each supervisor is doing.
 
 import type { Coded } from '@reknit/base/codes';
 import type { Writes } from '@reknit/failover';
 import type { Incident, KeptFiles, KnownController, ModeMark, RootCause, SpentJob, StateName } from '@reknit/model';
 import type { Pause, SwitchState } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
+import { stateOfPhase } from './conditions/judge.js';
+import { type SubjectHealth, type SubjectState, serves } from './conditions/subject-state.js';
 
 export interface SubjectStatus {
   readonly subject: string;
   readonly endpoint: string;
+  /** What its supervisor is doing. Only what gives orders to a supervisor needs this; `health` says whether it is well. */
   readonly state: StateName;
+  /** Read it through `stateOf`, because an agent of 0.7.0 sends none. Its time is of the wall clock. */
+  readonly health?: SubjectHealth;
   readonly process?: ProcessIdentity;
   readonly bootId?: string;
   /** The id of its open incident. */
@@ -74,8 +79,31 @@ export interface SubjectStatus {
   readonly until?: number;
 }
 
-/** It runs, and needs no repair. Rollouts order their steps by this, but only serving.ts permits a stop. */
-export const isWell = ({ state, incident }: SubjectStatus): boolean => state === 'living' && incident === undefined;
+type Judged = Pick<SubjectStatus, 'state' | 'health' | 'escalated' | 'isOverdue'>;
+
+/** Returns the state that the judge has given it. For an agent of 0.7.0 it goes by the supervisor alone. */
+export function stateOf({ health, state, escalated, isOverdue }: Judged): SubjectState {
+  if (health !== undefined) return health.state;
+  if (isOverdue === true) return 'down';
+  return state === 'living' && escalated !== undefined ? 'degraded' : stateOfPhase(state);
+}
+
+/** It has a process that has been ready. That process may be failing its probes by now. */
+export const isReady = ({ state }: Pick<SubjectStatus, 'state'>): boolean => state === 'living';
+
+/** It serves, and no repair or order is under way. Rollouts order their steps by this, but only serving.ts permits a stop. */
+export const isWell = (status: SubjectStatus): boolean =>
+  isReady(status) && serves(stateOf(status)) && status.incident === undefined;
+
+/** The engine has paged, and at most retries its start now and then. */
+export const isGivenUp = ({ state }: Pick<SubjectStatus, 'state'>): boolean => state === 'halted';
+
+/** A job that is being retried has an open incident too, but so has one that runs on an order. */
+export const isFailedJob = ({ state, escalated, incident }: SubjectStatus): boolean =>
+  state === 'halted' ||
+  state === 'waiting' ||
+  (state !== 'finished' && escalated !== undefined) ||
+  (state === 'held' && incident !== undefined);
 
 export interface EngineStatus {
   readonly observer: string;

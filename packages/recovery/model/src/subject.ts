@@ -2,7 +2,7 @@
 
 export const componentOf = (subject: string): string => subject.replace(/-\d+$/, '');
 
-/** The states of a supervisor, as JSON shows them. People read a `Standing`. */
+/** The states of a supervisor, as JSON shows them. Everything else uses the judge's `SubjectState`. */
 export type StateName =
   | 'new'
   | 'looking'

@@ -119,7 +119,7 @@ describe('the state that is shown', () => {
     ill.add('n2');
     await world.clock.until(() => agent.engine.incidents()[0]?.phase.kind === 'escalated');
     expect(agent.engine.why().now).toEqual([
-      expect.stringMatching(/^n2: degraded, incident (\S+) \(escalated: .*reknit incident \1$/),
+      expect.stringMatching(/^n2: down, incident (\S+) \(escalated: .*reknit incident \1$/),
     ]);
   });
 });

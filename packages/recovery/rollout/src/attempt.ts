@@ -111,7 +111,7 @@ export class Attempt {
       case 'reconfigure':
         return { command: { kind: 'reconfigure', subject } };
       case 'ask-probes':
-        this.#round = { at: view.now, isAfterSoak: facts.hasSoaked && !facts.hasOpenIncident };
+        this.#round = { at: view.now, isAfterSoak: facts.hasSoaked && facts.isWell };
         return { command: { kind: 'probe', subject } };
       case 'finish':
         return (
@@ -420,6 +420,7 @@ export class Attempt {
     const failAfterMs = this.#failAfterMs(policy);
     return {
       state,
+      isWell: isWell(own),
       reason,
       restraint: restraintOn(status, [subject]),
       hasOpenIncident: own.incident !== undefined,

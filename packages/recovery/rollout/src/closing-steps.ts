@@ -5,7 +5,7 @@
 // The failure of such a step does not lead back to the previous declaration, because the change need not be its cause, and may be a part
 // of its cure.
 import type { Millis } from '@reknit/base';
-import { isWell, type SubjectStatus } from '@reknit/health';
+import { isWell, type SubjectState, type SubjectStatus, serves, stateOf } from '@reknit/health';
 import type { Next, StepAttempt } from './attempt.js';
 import type { Component } from './components.js';
 import type { RolloutView } from './contract.js';
@@ -14,7 +14,7 @@ import { advanceRun, PATIENCE_MS } from './goals/run-goal.js';
 import { currentStep, type Rollout, type RolloutRecord, type Step } from './record.js';
 
 const LOOK_EVERY_MS: Millis = 100;
-const NOT_MEANT_TO_RUN: ReadonlySet<SubjectStatus['state']> = new Set(['parked', 'elsewhere', 'retired', 'finished'] as const);
+const NOT_MEANT_TO_RUN: ReadonlySet<SubjectState> = new Set(['stopped', 'elsewhere', 'removed', 'finished'] as const);
 
 /** Returns nothing for `up`, which has its own goal, and for a rollout that no command follows. */
 export function planClosingSteps(view: RolloutView, { declaration, rollout }: RolloutRecord): readonly Step[] {
@@ -31,7 +31,7 @@ export function planClosingSteps(view: RolloutView, { declaration, rollout }: Ro
       !dependsOnOtherHosts(view, rollout) &&
       instances.every(({ writes }) => writes?.isVerified !== true);
     return instances
-      .filter((each) => !NOT_MEANT_TO_RUN.has(each.state) && (lacksWrite || !(isWell(each) || isCatchingUp(each))))
+      .filter((each) => !NOT_MEANT_TO_RUN.has(stateOf(each)) && (lacksWrite || !(isWell(each) || isCatchingUp(each))))
       .filter((each) => rollout.steps?.some(({ subject, outcome }) => subject === each.subject && outcome === 'failed') !== true)
       .map(({ subject }): Step => ({ action: 'probe', subject, isClosing: true }));
   });
@@ -86,7 +86,7 @@ function outcomeOf(part: Part | undefined): Pick<Step, 'outcome' | 'detail' | 'r
   if (part === undefined) return { outcome: 'skipped', detail: 'it is not on this host' };
   const { state, standing, reason = `it is ${standing}`, rootCause, next } = part;
   if (state === 'failed') return { outcome: 'failed', detail: reason, ...(rootCause && { rootCause }), ...(next && { next }) };
-  return standing === 'running' && part.reason === undefined ? { outcome: 'done' } : { outcome: 'skipped', detail: reason };
+  return serves(standing) && part.reason === undefined ? { outcome: 'done' } : { outcome: 'skipped', detail: reason };
 }
 
 /** The goal has only instances of components, and no order. */

@@ -3,8 +3,9 @@
 import { assert, type Millis, messageOf, unreachable } from '@reknit/base';
 import { withCode } from '@reknit/base/codes';
 import type { SwitchoverOrder } from '@reknit/failover';
-import { type Cover, coverOf, isServing, type PlannedStop, type StopGuard, StopRefused } from '@reknit/fleet';
+import { type Cover, coverOf, type PlannedStop, type StopGuard, StopRefused } from '@reknit/fleet';
 import type { EngineStatus, HealthEvidence, HostReport } from '@reknit/health';
+import { isServing } from '@reknit/health';
 import type { HookOutcome, Incident, StopOutcome } from '@reknit/model';
 import { componentOf, RequestRefused } from '@reknit/model';
 import { type Runtime, sleep } from '@reknit/runtime';

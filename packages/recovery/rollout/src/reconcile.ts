@@ -10,7 +10,10 @@ import { WHY_SPENT } from './jobs/job-runs.js';
 import { isRemoval, isWriteCheck, type Step } from './record.js';
 
 export interface StepView {
+  /** What its supervisor is doing, which decides the order that fits. */
   readonly state: SubjectStatus['state'];
+  /** The judge says that it serves, and no repair or order is under way. Only then does a step pass. */
+  readonly isWell: boolean;
   /** Why it is down or not ready, as `status` says it. */
   readonly reason?: string | undefined;
   /** Describes the pause or the kill switch that holds it back. */
@@ -185,7 +188,7 @@ function orderFinished({ action, isRestoring }: Step): Decision | undefined {
 
 function verify(step: Step, view: StepView): Decision {
   const { action } = step;
-  const { state, isJob, isOutdated, hasOpenIncident, hasSoaked, probes, failingMs, failAfterMs } = view;
+  const { state, isWell, isJob, isOutdated, hasOpenIncident, hasSoaked, probes, failingMs, failAfterMs } = view;
   if (isOutdated) return WAIT;
   if (state === 'finished' && !hasOpenIncident) return { kind: 'finish', outcome: 'done' };
   if (isJob) return WAIT;
@@ -196,7 +199,7 @@ function verify(step: Step, view: StepView): Decision {
     return failed(`its probes fail: ${probes.detail}`);
   // Wrong probes must be found out before the engine restarts healthy instances because of them.
   if (action === 'probe' && probes.kind !== 'good') return { kind: 'ask-probes' };
-  if (hasOpenIncident || !hasSoaked) return view.isProbeDue ? { kind: 'ask-probes' } : WAIT;
+  if (!isWell || !hasSoaked) return view.isProbeDue ? { kind: 'ask-probes' } : WAIT;
   return probes.kind === 'good' ? finishOnceListed(step, view) : { kind: 'ask-probes' };
 }
 

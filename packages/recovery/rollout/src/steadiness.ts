@@ -1,6 +1,6 @@
 // Judges from repeated looks at a fleet whether each component serves. That makes up for the soaks, which the takeover of a machine leaves out.
 
-import { isGivenUp, isWell, type SubjectStatus } from '@reknit/health';
+import { isGivenUp, isReady, isWell, type SubjectStatus } from '@reknit/health';
 import { componentOf } from '@reknit/model';
 import type { Component } from './components.js';
 
@@ -42,7 +42,7 @@ export class Steadiness {
           (replication === undefined || each.writes !== undefined);
         if (own.some(serves)) return [];
         const hasFailed = (each: SubjectStatus): boolean =>
-          isGivenUp(each) || (each.state !== 'living' && this.#runs.get(each.subject)!.exits >= EXITS_MAX);
+          isGivenUp(each) || (!isReady(each) && this.#runs.get(each.subject)!.exits >= EXITS_MAX);
         return { subject: own[0]?.subject ?? name, hasFailed: own.length > 0 && own.every(hasFailed) };
       });
   }

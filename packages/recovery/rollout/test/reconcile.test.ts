@@ -4,6 +4,7 @@ import type { Step } from '../src/record.js';
 
 const VERIFIED: StepView = {
   state: 'living',
+  isWell: true,
   hasOpenIncident: false,
   isJob: false,
   isOutdated: false,
@@ -38,7 +39,8 @@ it.each<[string, Step['action'], Partial<StepView>, Decision | undefined]>([
   ['an instance that never gets ready is restarted, not reloaded', 'reload', { isOutdated: true, state: 'starting' }, STOP_FIRST],
   ['an instance that was given up is tried again', 'start', { state: 'halted' }, RESTART],
   ['an instance that is being stopped is left alone', 'restart', { isOutdated: true, state: 'stopping' }, WAIT],
-  ['an open incident is waited for', 'restart', { isOrdered: true, hasOpenIncident: true }, WAIT],
+  ['an open incident is waited for', 'restart', { isOrdered: true, hasOpenIncident: true, isWell: false }, WAIT],
+  ['an instance that the judge calls down does not pass', 'restart', { isOrdered: true, isWell: false }, WAIT],
   ['the soak is waited for', 'start', { hasSoaked: false }, WAIT],
   ['a verified instance is done', 'restart', { isOrdered: true }, DONE],
   ['a replica is not done before it streams', 'restart', { ...joining(false), ageMs: 600_000 }, WAIT],

@@ -1,7 +1,7 @@
 // Finds the host on which a command runs, and sends it there.
 
 import { say } from '@reknit/base/codes';
-import type { HealthEvidence } from '@reknit/health';
+import { type HealthEvidence, isElsewhere } from '@reknit/health';
 import { FRESH_MS } from '@reknit/model';
 import { AgentError, detailOf } from '../agent-error.js';
 import type { Peers } from '../remote/run-on-host.js';
@@ -45,7 +45,7 @@ export async function forward(
 /** A host that has never reported is found by what the others say of the places. */
 export function hostsIn(hosts: HealthEvidence['hosts'], target: string): readonly string[] {
   const all = hosts.flatMap(({ name, isLocal, report }) =>
-    (report?.subjects ?? []).map((each) => ({ ...each, isLocal, host: each.activity === 'elsewhere' ? each.placedOn : name })),
+    (report?.subjects ?? []).map((each) => ({ ...each, isLocal, host: isElsewhere(each) ? each.placedOn : name })),
   );
   // The last report of a lost host still claims what has moved since, so this host's own knowledge of a subject comes first.
   const current = all.filter(

@@ -88,6 +88,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   reason: text(),
   ...CODED,
   evidenceAt: v.nullable(number('milliseconds since the epoch; null without evidence')),
+  since: v.optional(number('the onset of what is wrong with a member or the instances of a component')),
   next: v.nullable(text('the command to type')),
   nextOn: v.optional(text('the host on which to type it, if that is another one')),
   outage: mark('the store or a service serves nobody'),

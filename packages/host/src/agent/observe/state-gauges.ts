@@ -1,6 +1,6 @@
 // Gauges for the agent's state, computed on each scrape: who is controller, what is held back, and each component's
 // state.
-import { type EngineStatus, type HealthCondition, healthOf, noticesAmong } from '@reknit/health';
+import { type EngineStatus, type HealthCondition, healthOf, noticesAmong, stateOf } from '@reknit/health';
 import { isBadSignal, type Signal, signalKey } from '@reknit/model';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { BackupReport } from '../backup/duty.js';
@@ -71,6 +71,13 @@ export function addStateGauges(registry: Registry, status: () => EngineStatus): 
   });
   gauges(registry, 'reknit_component_state', '1 for the current supervision state of a component.', ['subject', 'state'], () =>
     status().subjects.map(({ subject, state }) => [{ subject, state }, 1]),
+  );
+  gauges(
+    registry,
+    'reknit_instance_state',
+    '1 for the state that `status` shows for each member and instance of this host, such as `running` or `down`.',
+    ['subject', 'state'],
+    () => status().subjects.map((each) => [{ subject: each.subject, state: stateOf(each) }, 1]),
   );
   gauges(registry, 'reknit_component_restarts', 'Restarts of a component since the agent began.', ['subject'], () =>
     status().subjects.map(({ subject, restarts }) => [{ subject }, restarts]),

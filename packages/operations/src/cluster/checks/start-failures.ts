@@ -26,7 +26,9 @@ export class NothingStarts extends OperationError {
 
 /** Says what a start that has ended still waits for. Returns undefined if that is nothing. */
 export function describeRest({ parts, awaitsStore, state }: Goal): string | undefined {
-  const waiting = parts.filter((part) => part.state === 'reached' && (part.standing === 'down' || part.standing === 'starting'));
+  const waiting = parts.filter(
+    (part) => part.state === 'reached' && part.ready === undefined && (part.standing === 'down' || part.standing === 'starting'),
+  );
   if (state === 'pending' || (waiting.length === 0 && awaitsStore !== true)) return undefined;
   const others = parts.filter((part) => !waiting.includes(part) && part.state !== 'failed');
   const rest = others.some(({ standing }) => standing === 'running') ? ' Everything else runs.' : '';

@@ -1,7 +1,7 @@
 // Refuses a command that would lose something of a database by a stop or by a change of primary, or names what it gives up.
 
 import { addConfirm, describeLoss } from '@reknit/failover';
-import type { HealthEvidence, SubjectStatus } from '@reknit/health';
+import { type HealthEvidence, type SubjectStatus, stateIn } from '@reknit/health';
 import type { AgentConnection } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { OperationError } from '../../common/operation-error.js';
@@ -66,7 +66,7 @@ export async function databaseWarnings(site: Site | undefined, stopped: Stopped,
 
 const isStoppedOnRequest = (name: string, evidence: HealthEvidence | undefined): boolean =>
   (evidence?.hosts ?? []).some(({ report }) =>
-    report?.subjects.some(({ subject, activity }) => subject === name && (activity === 'stopped' || report.isStopping)),
+    report?.subjects.some((each) => each.subject === name && (stateIn(each) === 'stopped' || report.isStopping)),
   );
 
 /** What runs on one host, or on all. */

@@ -2,7 +2,7 @@
 // operator's order, and once the job has succeeded in any version.
 
 import { subjectsOf } from '@reknit/config';
-import { isFailedJob, isRunning } from '@reknit/health';
+import { isFailedJob, isReady } from '@reknit/health';
 import type { AgentConnection } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { askAgent } from '../agent/agent-request.js';
@@ -39,6 +39,6 @@ export async function failedJobWarnings(
   const read = (agent: AgentConnection) => agent.status().catch(() => undefined);
   const status = typeof site === 'string' ? (await queryAgent(site, read)).answer : await askAgent(site, undefined, read);
   const subjects = status?.subjects ?? [];
-  const running = subjects.filter(isRunning).map(({ subject }) => subject);
+  const running = subjects.filter(isReady).map(({ subject }) => subject);
   return warningsOfFailedJobs({ components, subjects }, started === 'all that run' ? running : started);
 }

@@ -2,7 +2,7 @@
 
 import { subjectsOf } from '@reknit/config';
 import type { SubjectStatus } from '@reknit/health';
-import { standingOf } from '@reknit/health';
+import { stateOf } from '@reknit/health';
 import type { Change } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 
@@ -17,7 +17,7 @@ export function warningsOfRestarts(
   const ofRestarts = restarted.flatMap((component) => {
     const { name, ports, detect, verify } = component;
     const own = subjects.filter(({ subject }) => subjectsOf(component).includes(subject));
-    const stopped = own.filter((each) => standingOf(each) === 'stopped').map(({ subject }) => subject);
+    const stopped = own.filter((each) => stateOf(each) === 'stopped').map(({ subject }) => subject);
     const isUnprobed = ports.length > 0 && verify.probes.length === 0 && !detect.some(({ kind }) => kind === 'probe');
     const probe = `detect: [{ tcp: "127.0.0.1:\${port}" }]`;
     return [

@@ -1,6 +1,6 @@
 // Keeps a change of the declaration from parting a program from the files that it keeps on its host.
 
-import type { HostEvidence } from '@reknit/health';
+import { type HostEvidence, isElsewhere } from '@reknit/health';
 import type { ProcessComponent } from '@reknit/kinds';
 import { type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/model';
 import { OperationError } from '../../common/operation-error.js';
@@ -22,8 +22,9 @@ export function stayingInstancesIn(hosts: readonly HostEvidence[]): readonly Sta
   const newestFirst = hosts.toSorted((a, b) => (a.ageMs ?? 0) - (b.ageMs ?? 0));
   const known = new Map<string, StayingInstance | undefined>();
   for (const { name, report } of newestFirst)
-    for (const { subject, component, activity, placedOn, files } of report?.subjects ?? []) {
-      const host = activity === 'elsewhere' ? placedOn : name;
+    for (const each of report?.subjects ?? []) {
+      const { subject, component, placedOn, files } = each;
+      const host = isElsewhere(each) ? placedOn : name;
       if (component !== undefined && !known.has(subject) && (host !== name || keepsHost(files)))
         known.set(subject, host !== undefined && keepsHost(files) ? { subject, component, host, files } : undefined);
     }

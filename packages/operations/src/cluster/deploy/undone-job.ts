@@ -2,7 +2,7 @@
 // that, a migration for example, is rarely what the operator means, unless it has yet to succeed.
 
 import { subjectsOf } from '@reknit/config';
-import { standingOf } from '@reknit/health';
+import { stateOf } from '@reknit/health';
 import { agentConfigPath, componentsOfRevision, readHistory } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { OperationError } from '../../common/operation-error.js';
@@ -35,9 +35,7 @@ export function warningsOfEarlierJobs(dataDir: string, { shares, changes, subjec
   return componentsIn(shares).flatMap((job) => {
     const { name, policy, cwd, release = cwd } = job;
     const restarted = changes.flatMap((each) => (each.kind === 'restarted' && each.component === name ? each.subjects : []));
-    const runs = subjects.some(
-      (each) => restarted.includes(each.subject) && !['finished', 'elsewhere'].includes(standingOf(each)),
-    );
+    const runs = subjects.some((each) => restarted.includes(each.subject) && !['finished', 'elsewhere'].includes(stateOf(each)));
     const earlier = [...new Set(past.filter((each) => each.name === name).map(versionOf))].slice(0, -1);
     if (!policy.oncePerFleet || !runs || !earlier.includes(versionOf(job))) return [];
     return `warning: this runs an earlier version of ${name} again, in ${release}, although a later one has begun and may have changed the data`;

@@ -3,7 +3,7 @@
 import { means } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/config';
 import type { EngineEvent } from '@reknit/engine';
-import { isRunning, standingOf } from '@reknit/health';
+import { isReady, stateOf } from '@reknit/health';
 import { type AgentConnection, checkCertificates, type OrderAction, orderGoal } from '@reknit/host/agent';
 import { type Incident, isClosed } from '@reknit/model';
 import * as v from 'valibot';
@@ -50,7 +50,7 @@ export async function subjectsOfOrder(target: string, endpoints: ClusterChoice):
   const names = instancesNamed(siteOf(endpoints), target);
   if (names.length === 1) return names;
   const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
-  const here = names.filter((name) => !subjects.some((each) => each.subject === name && standingOf(each) === 'elsewhere'));
+  const here = names.filter((name) => !subjects.some((each) => each.subject === name && stateOf(each) === 'elsewhere'));
   return here.length === 0 ? names : here;
 }
 
@@ -140,7 +140,7 @@ async function keepWorkingCertificate(kind: string, target: string, endpoints: C
   const problem = checkCertificates(config, Date.now())?.problems.find(({ kind }) => kind !== 'expiring');
   if (problem === undefined) return;
   const { subjects } = await askAgent(endpoints, target, (agent) => agent.status());
-  if (!subjects.some((each) => each.subject === target && isRunning(each))) return;
+  if (!subjects.some((each) => each.subject === target && isReady(each))) return;
   throw new OperationError(
     `${target} is left running, because ${problem.text}`,
     `correct that first, or use  reknit ${kind} ${target} --force`,

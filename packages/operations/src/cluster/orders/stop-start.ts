@@ -1,7 +1,7 @@
 // Stops instances until an operator starts them again. The declaration stays as it is.
 
 import { isStoppedPrimary } from '@reknit/failover';
-import { standingOf } from '@reknit/health';
+import { stateOf } from '@reknit/health';
 import { type AgentStatus, isChanging, newGoal } from '@reknit/host/agent';
 import { describeRootCause } from '@reknit/model';
 import { invalidError, OperationError } from '../../common/operation-error.js';
@@ -47,7 +47,7 @@ export function stopInstances(
     if (isChanging(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
       throw new OperationError(`${target} is part of a rollout`, 'wait for it, or end it with  reknit apply --cancel');
     const stop = async (each: Subject): Promise<InstanceOutcome> => {
-      const [name, state] = [each.subject, standingOf(each)];
+      const [name, state] = [each.subject, stateOf(each)];
       if (state === 'elsewhere') return elsewhere(each);
       if (state === 'finished') return { name, outcome: 'unchanged', detail: 'it has finished' };
       const stopped = await agent.plannedStop(name, UNTIL_STARTED_MS, by);
@@ -110,7 +110,9 @@ async function onceStarted(
   const [part] = (await askAgent(endpoints, name, (first) => followGoal(site!, `the start of ${name}`, begun, { first }))).parts;
   if (part?.standing === 'elsewhere') return elsewhere(part);
   if (part?.state === 'failed')
-    return part.standing === 'starting' ? { name, outcome: 'failed', detail: `${part.reason}; see  ${part.next}` } : undefined;
+    return (part.isBeingStarted ?? part.standing === 'starting')
+      ? { name, outcome: 'failed', detail: `${part.reason}; see  ${part.next}` }
+      : undefined;
   if (part === undefined || part.standing === 'finished' || part.standing === 'removed') return undefined;
   return { name, outcome: 'unchanged', detail: part.ready === undefined ? 'it is being started' : 'it is already running' };
 }

@@ -3,8 +3,8 @@ import { type Millis, pollFor, toHex } from '@reknit/base';
 import type { HeardReport, InstanceBackup, RoleReport, RoleView, SwitchoverOrder } from '@reknit/failover';
 import { FRESH_INSPECTION_MS, isKeptInPlace, lostByChange, mayBePrimary, whyUnsaved, writesOf } from '@reknit/failover';
 import type { FleetLink } from '@reknit/fleet';
-import type { SubjectStatus } from '@reknit/health';
-import { isReporting, type SubjectReport } from '@reknit/health';
+import type { RoleHold, SubjectStatus } from '@reknit/health';
+import { isReporting } from '@reknit/health';
 import { FRESH_MS } from '@reknit/model';
 import { sleep } from '@reknit/runtime';
 import type { Executor } from '../executor.js';
@@ -148,7 +148,7 @@ export class Replication implements RoleControl {
     return this.#context.host.policy(subject).replication === undefined ? undefined : 'its role is not known yet';
   }
 
-  describeHold(subject: string): Pick<SubjectReport, 'activity' | 'problem'> | undefined {
+  holdOf(subject: string): RoleHold | undefined {
     const { runtime, settings } = this.#context.host;
     const [hold, instance] = [this.objectionTo(subject), this.#instances.get(subject)];
     if (hold === undefined) return undefined;
@@ -156,9 +156,7 @@ export class Replication implements RoleControl {
     const isOverdue = runtime.clock.now() - (instance?.activeAt ?? runtime.clock.now()) > settings.readyTimeoutMs;
     const isStuck = problem !== undefined || isOverdue || observation?.role === 'unmanaged';
     const text = activity ?? problem ?? (whyNotPromoted === undefined ? hold : `${hold}; ${whyNotPromoted}`);
-    return isStuck && activity === undefined
-      ? { activity: 'failing', problem: { text, next: `reknit why ${subject}` } }
-      : { activity: 'starting', problem: { text } };
+    return { text, isStuck: isStuck && activity === undefined };
   }
 
   prepareStart(subject: string): Promise<void> {

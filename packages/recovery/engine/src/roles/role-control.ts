@@ -1,13 +1,13 @@
 // The engine asks this interface before it starts an instance of a database. Other subjects need no answer.
 
 import type { RoleReport } from '@reknit/failover';
-import type { SubjectReport } from '@reknit/health';
+import type { RoleHold } from '@reknit/health';
 
 export interface RoleControl {
   /** Returns why it must not be started now. */
   objectionTo(subject: string): string | undefined;
   /** Describes an instance that is not started for that reason. */
-  describeHold(subject: string): Pick<SubjectReport, 'activity' | 'problem'> | undefined;
+  holdOf(subject: string): RoleHold | undefined;
   /** Its process was ended for the sake of its role, so a pause does not keep it down. */
   isOwedStart(subject: string): boolean;
   /** Ending its process would lose data that no other instance has. */
@@ -23,7 +23,7 @@ export interface RoleControl {
 
 export const NO_ROLES: RoleControl = {
   objectionTo: () => undefined,
-  describeHold: () => undefined,
+  holdOf: () => undefined,
   isOwedStart: () => false,
   isLastCopy: () => false,
   prepareStart: () => Promise.reject(new Error('this agent cannot run a database with replicas')),

@@ -2,7 +2,7 @@
 // would cost the majority, where the declared `check` fails, where it could not be started again, or where the engine is at work already.
 
 import { say } from '@reknit/base/codes';
-import { standingIn } from '@reknit/health';
+import { stateOfPhase } from '@reknit/health';
 import type { Action, HookOutcome } from '@reknit/model';
 import { FULL_BUDGET, sameProcess } from '@reknit/model';
 import { describeReasons, type Intent, planFor, reasonOf, reasonsBut, whyNot } from '@reknit/repair';
@@ -134,7 +134,7 @@ function whyNotMendedNow(step: Step, order: RepairOrder): string | undefined {
   if (isAtWork || state.kind === 'fencing' || state.kind === 'stopping')
     return `${subject} is under repair already (incident ${open?.id}): follow it with  reknit incident ${open?.id}`;
   if (order.kind !== 'reload' || state.kind === 'living') return undefined;
-  return `${refusalOf(step, order)}: it is ${standingIn(state.kind)}, and reads its configuration at its next start`;
+  return `${refusalOf(step, order)}: it is ${stateOfPhase(state.kind)}, and reads its configuration at its next start`;
 }
 
 function restart(step: Step, by: string): void {

@@ -13,7 +13,7 @@ import {
   worstOf,
 } from '@reknit/diagnosis';
 import type { HealthCondition } from '@reknit/health';
-import { type ChangeReport, calleesOf, type HealthEvidence, isReporting } from '@reknit/health';
+import { type ChangeReport, calleesOf, type HealthEvidence, isReporting, weightOf } from '@reknit/health';
 import type { Measures, SubjectNotice } from '@reknit/model';
 import { isUnderWay, type Rollout } from '@reknit/rollout';
 import type { HostContext } from '../host-context.js';
@@ -21,7 +21,6 @@ import type { ComparedChange, ComparisonMemory, ComparisonRecords } from './comp
 import { Disturbances } from './disturbances.js';
 import { ExplainedFailures } from './explained-failures.js';
 import { OwnChanges } from './own-changes.js';
-import { weightOf } from './recurring-crashes.js';
 import { regressionNotice } from './regressions.js';
 
 /** A report is a little older than its age says. */

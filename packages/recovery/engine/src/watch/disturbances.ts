@@ -1,24 +1,24 @@
 // Remembers when the callers of each component last had a reason for errors: an instance was stopped or started, or none served.
-import { type Activity, type HealthEvidence, isReporting } from '@reknit/health';
+import { type HealthEvidence, isElsewhere, isReporting, type ReportedState, serves, stateIn } from '@reknit/health';
 
-const isUp = (activity: Activity): boolean => activity === 'serving' || activity === 'impaired' || activity === 'finished';
+const isUp = (state: ReportedState): boolean => serves(state) || state === 'finished';
 
 export class Disturbances {
   readonly #lastAt: Map<string, number> = new Map();
-  /** The activity of each instance at the last review, by component. */
-  #states: ReadonlyMap<string, ReadonlyMap<string, Activity>> = new Map();
+  /** The state of each instance at the last review, by component. */
+  #states: ReadonlyMap<string, ReadonlyMap<string, ReportedState>> = new Map();
 
   review({ hosts }: HealthEvidence, now: number): void {
-    const states = new Map<string, Map<string, Activity>>();
+    const states = new Map<string, Map<string, ReportedState>>();
     for (const { name, report } of hosts.filter(isReporting))
-      for (const { subject, component, activity } of report.subjects)
-        if (component !== undefined && activity !== 'elsewhere')
-          states.set(component, (states.get(component) ?? new Map()).set(`${subject} ${name}`, activity));
+      for (const each of report.subjects)
+        if (each.component !== undefined && !isElsewhere(each))
+          states.set(each.component, (states.get(each.component) ?? new Map()).set(`${each.subject} ${name}`, stateIn(each)));
     for (const [component, instances] of states) {
       const before = this.#states.get(component) ?? instances;
       // A quick restart may show only as the verification that follows it. The end of that disturbs nobody.
-      const hasMoved = ([key, activity]: [string, Activity]): boolean =>
-        before.get(key) !== activity && !(before.get(key) === 'impaired' && activity === 'serving');
+      const hasMoved = ([key, state]: [string, ReportedState]): boolean =>
+        before.get(key) !== state && !(before.get(key) === 'degraded' && state === 'running');
       if (before.size !== instances.size || [...instances].some(hasMoved) || ![...instances.values()].some(isUp))
         this.#lastAt.set(component, now);
     }

@@ -51,6 +51,10 @@ export class HealthWatch {
     const { host, externalStore, shards, name, reporter, fleet } = options;
     this.#options = options;
     this.#probe = new StoreProbe(host, externalStore);
+    options.executor.judge.watched = {
+      storeRead: (member, bootId) => this.#probe.ofMember(member, bootId),
+      isDrained: (subject) => options.isDrained?.(subject) === true,
+    };
     this.#shards = shards && new ShardWatch({ ...shards, host, name, reporter, fleet });
     this.#alarms = new Alarms({ ...options, evidence: () => this.#evidenceForReview() });
     this.#changes = new ChangeWatch(options);
@@ -135,7 +139,7 @@ export class HealthWatch {
   }
 
   #gather(): HostReport {
-    const { host, executor, reporter, backup, certificates, isDrained } = this.#options;
+    const { host, executor, reporter, backup, certificates } = this.#options;
     const supervisors = [...host.supervisors.values()];
     const replicas = host.roles.reports();
     const isStopped = (subject: string): boolean => host.recall(subject).mark?.endsWithAgent === true;
@@ -150,8 +154,7 @@ export class HealthWatch {
               host,
               supervisor,
               view: executor.viewOf(supervisor.subject),
-              probe: this.#probe,
-              isDrained,
+              judge: executor.judge,
               changes: this.#changes,
             }) ?? [],
         ),

@@ -1,4 +1,6 @@
 // Decides whether an instance may move now, and where to. It is pure, so a dry run on any host gives the answer of the source.
+
+import { isOnItsWay, isServing, stateIn } from '@reknit/health';
 import { EVERYTHING, sayKeptFiles } from '@reknit/model';
 import { chooseHost, type Layout, layoutOf } from '../placement/choose-host.js';
 import { whyNotTake } from '../placement/host-restraint.js';
@@ -6,7 +8,7 @@ import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
 import { filesKeeping } from '../placement/staying.js';
 import { whyOutdated } from '../placement/unfit-hosts.js';
-import { isKeptDown, isServing } from '../serving.js';
+import { isKeptDown } from '../serving.js';
 import type { FleetView } from './fleet-view.js';
 
 export interface Obstacle {
@@ -26,11 +28,11 @@ export function whyNotSource(subject: string, host: string, fleet: FleetView): O
   if (report === undefined || fleet.availabilityOf(host) === undefined) return { text: `the agent of ${host} does not report` };
   if (killSwitch !== undefined) return { text: `the kill switch of ${host} is active; release it with  rm ${killSwitch.path}` };
   if (fleet.availabilityOf(host) === 'changing') return { text: `a rollout is under way on ${host}`, isPassing: true };
-  if (report.activity === 'starting' || report.activity === 'elsewhere') return { text: 'it is starting', isPassing: true };
+  if (isOnItsWay(report)) return { text: 'it is starting', isPassing: true };
   if (isServing(report) && fleet.policyOf(subject)?.state === 'volatile')
     return { text: `it keeps its data only in memory (state: volatile); to give them up, run  reknit stop ${subject}  first` };
-  if (isServing(report) || report.activity === 'stopped') return undefined;
-  return { text: `it does not serve (${report.problem?.text ?? report.activity}); see  reknit why ${subject}` };
+  if (isServing(report) || stateIn(report) === 'stopped') return undefined;
+  return { text: `it does not serve (${report.problem?.text ?? stateIn(report)}); see  reknit why ${subject}` };
 }
 
 /** No planned move takes an instance away from its files. */
@@ -63,7 +65,7 @@ export function whyNotItsTurn({ subject }: Place, { cause }: MoveRequest, fleet:
   if (moving !== undefined) return { text: `${moving.subject} moves first`, isPassing: true };
   const reports = siblings.map((each) => fleet.reportOf(each.subject, ownerOf(each) ?? ''));
   if (reports.some(isServing) || reports.every(isKeptDown)) return undefined;
-  const isPassing = reports.some((each) => each?.activity === 'starting' || each?.activity === 'elsewhere');
+  const isPassing = reports.some((each) => each !== undefined && isOnItsWay(each));
   if (cause === 'stop' && !isPassing) return undefined;
   return { text: `it would stop first, and no other instance of ${fleet.serviceOf(subject)} serves`, isPassing };
 }

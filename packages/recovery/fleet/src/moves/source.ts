@@ -1,8 +1,9 @@
 // The part of a planned move that belongs to the host that the instance leaves. placement/move-record.ts lists the phases.
 import type { Millis } from '@reknit/base';
+import { isServing } from '@reknit/health';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { placeKey } from '../placement/place.js';
-import { isServing, type PlannedStop } from '../serving.js';
+import type { PlannedStop } from '../serving.js';
 import { decisionsOn, forgetDecisions } from './decisions.js';
 import { chooseTarget, failuresOf, type Obstacle, servicesOf, whyNotItsTurn, whyNotSource, whyNotTarget } from './plan.js';
 import { phaseKeyOf, type Turn } from './turn.js';

@@ -3,12 +3,11 @@
 
 import type { RoleReport } from '@reknit/failover';
 import { lostByChange, refusalOfLoss } from '@reknit/failover';
-import { isReporting } from '@reknit/health';
+import { isElsewhere, isOnItsWay, isReporting, isServing, stateIn } from '@reknit/health';
 import { keepsHost, sayKeptFiles } from '@reknit/model';
 import type { Layout } from '../placement/choose-host.js';
 import type { Move, MoveRequest } from '../placement/move-record.js';
 import { activeMove, ownerOf, type Place } from '../placement/place.js';
-import { isServing } from '../serving.js';
 import type { FleetView } from './fleet-view.js';
 import { chooseTarget, failuresOf, servicesOf, whyNotItsTurn, whyNotSource, whyStaysWithFiles } from './plan.js';
 import { primariesOn, rolesOn, successorOf } from './primaries.js';
@@ -33,8 +32,10 @@ export function subjectsOn(from: string, fleet: FleetView): readonly Origin[] {
   );
   const reports = fleet.hosts.find(({ name }) => name === from)?.report?.subjects ?? [];
   const others = reports.filter(
-    ({ subject, component, activity, isJob }) =>
-      component !== undefined && activity !== 'elsewhere' && (isJob || !places.some((each) => each.subject === subject)),
+    (report) =>
+      report.component !== undefined &&
+      !isElsewhere(report) &&
+      (report.isJob || !places.some((each) => each.subject === report.subject)),
   );
   return [...placed, ...others].map(({ subject }) => ({ subject, from }));
 }
@@ -69,8 +70,9 @@ function atSource(place: Place, request: MoveRequest, fleet: FleetView, layout: 
   const from = ownerOf(place) ?? '';
   const report = fleet.reportOf(subject, from);
   const [failure] = Object.entries(failuresOf(place, request.id));
-  if (report?.activity === 'finished') return { state: 'stays', detail: 'it has finished' };
-  if (failure !== undefined && (report?.activity === 'starting' || report?.activity === 'elsewhere'))
+  const own = report && stateIn(report);
+  if (own === 'finished') return { state: 'stays', detail: 'it has finished' };
+  if (failure !== undefined && report !== undefined && isOnItsWay(report))
     return { state: 'waiting', detail: `starting again on ${from}` };
   if (request.cause === 'rebalance')
     return { to: failure?.[0], state: 'failed', detail: failure?.[1] ?? 'its move was superseded' };
@@ -81,7 +83,7 @@ function atSource(place: Place, request: MoveRequest, fleet: FleetView, layout: 
   const to = (typeof target === 'string' && takesTurns ? whyNotItsTurn(place, request, fleet) : undefined) ?? target;
   if (typeof to !== 'string') return { state: to.isPassing === true ? 'waiting' : 'failed', detail: to.text };
   layout.set(subject, to);
-  const detail = isLeft ? 'it starts there' : report?.activity === 'stopped' ? 'it stays stopped' : describeOrder(subject, fleet);
+  const detail = isLeft ? 'it starts there' : own === 'stopped' ? 'it stays stopped' : describeOrder(subject, fleet);
   return { to, state: 'planned', detail };
 }
 
@@ -90,10 +92,10 @@ function away(place: Place, fleet: FleetView): Finding {
   if (to === undefined) return { state: 'moving', detail: 'the controller is choosing a host' };
   const report = fleet.reportOf(place.subject, to);
   if (report === undefined) return { to, state: 'failed', detail: `the agent of ${to} does not report` };
-  if (report.activity === 'failing') return { to, state: 'failed', detail: report.problem?.text ?? 'it does not serve there' };
-  if (place.decisions !== undefined || report.activity === 'starting' || report.activity === 'elsewhere')
+  if (stateIn(report) === 'down') return { to, state: 'failed', detail: report.problem?.text ?? 'it does not serve there' };
+  if (place.decisions !== undefined || isOnItsWay(report))
     return { to, state: 'moving', detail: `starting and verifying on ${to}` };
-  return { to, state: 'moved', detail: isServing(report) ? 'it serves there' : `it stays ${report.activity}` };
+  return { to, state: 'moved', detail: isServing(report) ? 'it serves there' : `it stays ${stateIn(report)}` };
 }
 
 function ofUnmovable({ subject, from }: Origin, request: MoveRequest, fleet: FleetView): Finding {
@@ -101,11 +103,11 @@ function ofUnmovable({ subject, from }: Origin, request: MoveRequest, fleet: Fle
   const report = host?.report?.subjects.find((each) => each.subject === subject);
   if (report === undefined) return { state: 'stays', detail: 'it is no longer declared' };
   if (report.isOwned === true) return { state: 'stays', detail: 'systemd or Docker runs it' };
-  if (report.activity === 'finished') return { state: 'stays', detail: 'it has finished' };
-  if (report.activity === 'stopped' && report.isStranded !== true) return { state: 'stays', detail: 'it is stopped' };
+  if (stateIn(report) === 'finished') return { state: 'stays', detail: 'it has finished' };
+  if (stateIn(report) === 'stopped' && report.isStranded !== true) return { state: 'stays', detail: 'it is stopped' };
   if (host === undefined || !isReporting(host)) return { state: 'failed', detail: `the agent of ${from} does not report` };
   if (report.isJob === true)
-    return { state: report.activity === 'starting' ? 'waiting' : 'stays', detail: 'it is an unfinished job' };
+    return { state: stateIn(report) === 'starting' ? 'waiting' : 'stays', detail: 'it is an unfinished job' };
   const role = rolesOn(from, fleet).find((each) => each.subject === subject);
   if (role !== undefined) return ofDatabase(role, from, request, fleet);
   if (isFront(report.component, fleet)) return FRONT_STAYS;

@@ -2,9 +2,9 @@
 
 import type { Millis } from '@reknit/base';
 import { textOf } from '@reknit/base/codes';
+import { isServing } from '@reknit/health';
 import { formatSeconds, withLastWords } from '@reknit/model';
 import type { Move } from '../placement/move-record.js';
-import { isServing } from '../serving.js';
 import { whyNotTarget } from './plan.js';
 import type { TaskOutcome, Turn } from './turn.js';
 

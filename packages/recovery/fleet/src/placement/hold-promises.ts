@@ -1,7 +1,8 @@
 // Exchanges the promises that keep the holds of hosts through a stall of the store (see ../promises.ts). This agent asks for its own
 // hold, and is a guarantor of the others: it removes the record of a lost host, which lets the controller move its instances.
 import type { Millis } from '@reknit/base';
-import type { Activity, HoldReport, HostEvidence, SubjectReport } from '@reknit/health';
+import type { HoldReport, HostEvidence, SubjectReport } from '@reknit/health';
+import { type ReportedState, stateIn } from '@reknit/health';
 import type { KeyValue } from '@reknit/model';
 import { AGENT_KILLS_AT, type Ask, sameAsk } from '@reknit/model';
 import type { Timer } from '@reknit/runtime';
@@ -12,7 +13,7 @@ import type { Records } from './read-records.js';
 /** A request and its answer each wait for up to this time, and have almost seven seconds together. */
 const EXCHANGE_EVERY_MS: Millis = 500;
 /** An instance that is starting or failing may have a process too, or get one at any moment. */
-const MAY_RUN: readonly Activity[] = ['serving', 'impaired', 'starting', 'failing'];
+const MAY_RUN: readonly ReportedState[] = ['running', 'degraded', 'starting', 'down', 'unknown'];
 
 export interface HoldPromisesOptions extends HostHoldOptions {
   /** The gossip between the agents. */
@@ -68,7 +69,7 @@ export class HoldPromises {
   objectionTo(subject: string): string | undefined {
     if (this.#given.size === 0) return undefined;
     const runsIt = (each: SubjectReport): boolean =>
-      each.subject === subject && MAY_RUN.includes(each.activity) && each.isUnconfirmed !== true;
+      each.subject === subject && MAY_RUN.includes(stateIn(each)) && each.isUnconfirmed !== true;
     const holder = this.#options.fleet
       ?.hosts()
       .find(({ name, report }) => this.#given.has(name) && report?.subjects.some(runsIt));

@@ -1,6 +1,6 @@
 // Makes the records with which a host places a new instance, and states its own declaration of one. It does no I/O.
 
-import { type HostEvidence, isReporting, type SubjectReport } from '@reknit/health';
+import { type HostEvidence, isReporting, isServing, type SubjectReport } from '@reknit/health';
 import type { Journal } from '@reknit/model';
 import { keepsHost, recall, UNKNOWN_FILES } from '@reknit/model';
 import { withDigest } from './declarations.js';
@@ -42,8 +42,7 @@ export function firstPlaceOf(
 
 /** Its host may get the declaration later than this one, and holds no lease for it until then. */
 function runnerOf({ subject, hosts }: Movable, known: readonly HostEvidence[]): string | undefined {
-  const serves = ({ subject: name, activity }: SubjectReport): boolean =>
-    name === subject && (activity === 'serving' || activity === 'impaired');
+  const serves = (each: SubjectReport): boolean => each.subject === subject && isServing(each);
   return known.filter(isReporting).find(({ name, report }) => hosts.includes(name) && report.subjects.some(serves))?.name;
 }
 

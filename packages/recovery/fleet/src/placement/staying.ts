@@ -2,6 +2,7 @@
 // that host is lost. Only `reknit resume --accept-loss`, the removal of the host or a declaration lets it go.
 import { say } from '@reknit/base/codes';
 import type { HostEvidence } from '@reknit/health';
+import { isElsewhere, isServing, stateIn } from '@reknit/health';
 import { type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/model';
 import type { Reason } from '@reknit/repair';
 import { type Declarations, lastHostOf, mayDeclare } from './declarations.js';
@@ -44,9 +45,9 @@ export interface Keeper {
 /** Lists the hosts that report files of an instance without a place: it had a single host, or the store has lost the record. */
 export function keepersOf(subject: string, hosts: readonly HostEvidence[]): readonly Keeper[] {
   return hosts.flatMap(({ name: host, report }) => {
-    const { activity = 'elsewhere', files } = report?.subjects.find((each) => each.subject === subject) ?? {};
-    const isCurrent = ['serving', 'impaired', 'stopped'].includes(activity);
-    return activity !== 'elsewhere' && keepsHost(files) ? { host, files, isCurrent } : [];
+    const own = report?.subjects.find((each) => each.subject === subject);
+    if (own === undefined || isElsewhere(own) || !keepsHost(own.files)) return [];
+    return { host, files: own.files, isCurrent: isServing(own) || stateIn(own) === 'stopped' };
   });
 }
 

@@ -1,8 +1,9 @@
 // The condition of each component, over its instances on all hosts.
-import { joined, type Message, say, type Wording } from '@reknit/base/codes';
+import { joined, type Message, means, say, type Wording } from '@reknit/base/codes';
 import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import { type HealthEvidence, type HostEvidence, isInMaintenance, isReporting } from './evidence.js';
 import { withRoles } from './roles.js';
+import { serves } from './subject-state.js';
 import type { KnownSubject } from './subjects.js';
 
 /** A reason names this many instances, so that it fits into a page. */
@@ -47,12 +48,11 @@ function withLostStore(judgement: Judgement, instances: readonly KnownSubject[],
     : judgement;
 }
 
-const serves = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'impaired';
-const isWell = ({ activity }: KnownSubject): boolean => activity === 'serving' || activity === 'finished';
+const isWell = ({ state }: KnownSubject): boolean => state === 'running' || state === 'finished';
 
 /** Nothing waits for a job that was stopped, or lost in a maintenance, on another host. */
 const isAwaitedJob = (job: KnownSubject, { host }: KnownSubject): boolean =>
-  job.isJob === true && !isWell(job) && (job.host === host || job.activity === 'starting' || !job.isExpected);
+  job.isJob === true && !isWell(job) && (job.host === host || job.state === 'starting' || !job.isExpected);
 
 const hasStopped = (host: HostEvidence): boolean =>
   !isReporting(host) && host.report?.isStopping === true && !isInMaintenance(host.report, host);
@@ -71,24 +71,17 @@ function withCause(
   // Whoever orders a start has not asked for a long outage of the programs that were serving.
   const isOverlong =
     instance.isLasting === true &&
-    all.some(({ component, activity, isLasting }) => component === cause.name && activity === 'starting' && isLasting);
+    all.some(({ component, state, isLasting }) => component === cause.name && state === 'starting' && isLasting);
   return { ...instance, causedBy: cause.id, isExpected: cause.expected === true && !isSideEffect && !isOverlong };
 }
 
 function judgeComponent(instances: readonly KnownSubject[], hosts: readonly HealthCondition[]): Judgement {
   const times = instances.flatMap(({ evidenceAt }) => evidenceAt ?? []);
   const evidenceAt = times.length === 0 ? undefined : Math.min(...times);
-  const serving = instances.filter(serves).length;
+  const serving = instances.filter((each) => serves(each.state)).length;
   const unwell = instances.filter((each) => !isWell(each));
   const count = say(instances.length === 1 ? 'component.count-of-one' : 'component.count', { serving, all: instances.length });
-  if (unwell.length === 0 && instances.some(({ isUnprobed }) => isUnprobed))
-    return { state: 'ok', reason: say('component.unprobed'), evidenceAt };
-  if (unwell.length === 0)
-    return {
-      state: 'ok',
-      reason: serving === 0 ? say('component.finished') : say('component.ok', { reason: count }),
-      evidenceAt,
-    };
+  if (unwell.length === 0) return { state: 'ok', reason: describeWell(instances, count, hosts.length > 1), evidenceAt };
   const unexpected = unwell.filter(({ isExpected }) => !isExpected);
   const leading = [...unexpected, ...unwell.filter(({ isExpected }) => isExpected)];
   const first = leading.find(({ next }) => next !== undefined);
@@ -98,16 +91,12 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
     needs.includes(STORE_ID) && hosts.some(({ state }) => state === 'unknown');
   // A fence is first-hand knowledge that the service is down on this side of the fleet, as the store is.
   const isUnknown =
-    !unwell.some(({ isFenced }) => isFenced) && unwell.some((each) => each.activity === 'unknown' || mayRunElsewhere(each));
+    !unwell.some(({ isFenced }) => isFenced) && unwell.some((each) => each.state === 'unknown' || mayRunElsewhere(each));
   const causes = (unexpected.length > 0 ? unexpected : unwell).map(({ causedBy }) => causedBy);
   const state =
-    serving > 0 || (isJob && unwell.every(({ activity }) => activity === 'starting'))
-      ? 'degraded'
-      : isUnknown
-        ? 'unknown'
-        : 'down';
+    serving > 0 || (isJob && unwell.every((each) => each.state === 'starting')) ? 'degraded' : isUnknown ? 'unknown' : 'down';
   // A job may have finished before it was stopped.
-  const ofJob = unwell.every(({ activity }) => activity === 'stopped') ? [] : [say('component.unfinished')];
+  const ofJob = unwell.every((each) => each.state === 'stopped') ? [] : [say('component.unfinished')];
   const reason = describeUnwell(isJob ? ofJob : [count], leading, {
     isAlone: instances.length === 1,
     hasFleet: hosts.length > 1,
@@ -116,14 +105,30 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
     state,
     reason: say(`component.${state}`, { reason }),
     evidenceAt,
+    since: onsetOf(unwell, serving === 0),
     next: commandForAll(instances) ?? first?.next,
     nextOn: first?.nextOn,
     outage: serving === 0 && !isJob,
     expected: unexpected.length === 0,
-    isStopped: unexpected.length === 0 && instances.every(({ activity }) => activity === 'stopped'),
+    isStopped: unexpected.length === 0 && instances.every((each) => each.state === 'stopped'),
     // An instance that fails by itself is a cause of its own.
     causedBy: causes.includes(undefined) ? undefined : causes[0],
   };
+}
+
+function describeWell(instances: readonly KnownSubject[], count: Message, hasFleet: boolean): Message {
+  const logging = instances.filter(({ reason }) => means(reason, 'instance.logs-errors'));
+  if (logging.length > 0)
+    return say('component.logs-errors', { reason: joined([count, ...describeInstances(logging, hasFleet)]) });
+  if (instances.some(({ isUnprobed }) => isUnprobed)) return say('component.unprobed');
+  return instances.some(({ state }) => serves(state)) ? say('component.ok', { reason: count }) : say('component.finished');
+}
+
+/** A component is degraded from its first failure on, and is down only from its last. */
+function onsetOf(unwell: readonly KnownSubject[], isDown: boolean): number | undefined {
+  const onsets = unwell.flatMap(({ since }) => since ?? []);
+  if (onsets.length < unwell.length) return undefined;
+  return isDown ? Math.max(...onsets) : Math.min(...onsets);
 }
 
 /** On one machine, a unit or a container has no instances to count or to tell apart. */
@@ -144,9 +149,9 @@ function commandForAll(instances: readonly KnownSubject[]): string | undefined {
 }
 
 function describeInstances(instances: readonly KnownSubject[], hasFleet: boolean): readonly Message[] {
-  const described = instances.slice(0, NAMED_MAX).map(({ subject, host, activity, reason }) => {
+  const described = instances.slice(0, NAMED_MAX).map(({ subject, host, state, reason }) => {
     const name = hasFleet && host !== undefined ? say('instance.on-host', { subject, host }) : subject;
-    return say(activity === 'failing' ? 'instance.down' : 'instance.named', { name, reason });
+    return say(state === 'down' ? 'instance.down' : 'instance.named', { name, reason });
   });
   return [
     ...described,

@@ -18,6 +18,8 @@ export interface HealthCondition extends Coded {
   readonly reason: string;
   /** The wall-clock time of the evidence, or null if there is none. */
   readonly evidenceAt: number | null;
+  /** The wall-clock onset of what is wrong with a member or the instances of a component, if their hosts report one. */
+  readonly since?: number;
   /** The command to type, or null if nothing is to be done. */
   readonly next: string | null;
   /** The host on which to type it, if that is not the one that answers. */
@@ -144,6 +146,7 @@ export interface Judgement {
   readonly state: ConditionState;
   readonly reason: Said;
   readonly evidenceAt: number | undefined;
+  readonly since?: number | undefined;
   readonly next?: string | undefined;
   readonly nextOn?: string | undefined;
   readonly outage?: boolean | undefined;
@@ -170,6 +173,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     code: reason.code,
     values: reason.values,
     evidenceAt: evidenceAt === undefined ? null : Math.round(evidenceAt),
+    ...(judgement.since !== undefined && state !== 'ok' && { since: Math.round(judgement.since) }),
     next: next ?? null,
     ...(next === undefined || nextOn === undefined ? {} : { nextOn }),
     ...(outage === true ? { outage } : {}),

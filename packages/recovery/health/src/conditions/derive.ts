@@ -14,6 +14,7 @@ import { proxyConditions } from './proxies.js';
 import { revisionConditions } from './revisions.js';
 import { withRootCauses } from './root-causes.js';
 import { storeConditions } from './store.js';
+import { isElsewhere } from './subject-state.js';
 import { knownSubjects } from './subjects.js';
 import { withUnsteadiness } from './unsteady.js';
 
@@ -45,7 +46,7 @@ export function localEvidence(evidence: HealthEvidence): HealthEvidence {
     .map(({ report, ...host }) => {
       if (report === undefined) return host;
       // An instance that the controller may not move from a lost host runs nowhere, which concerns every host that could run it.
-      const subjects = report.subjects.filter(({ activity, problem }) => activity !== 'elsewhere' || problem?.next !== undefined);
+      const subjects = report.subjects.filter((each) => !isElsewhere(each) || each.problem?.next !== undefined);
       // The primary of a database may be on another host.
       const replicas = report.replicas?.filter(({ name, subject }) => name === subject);
       return {

@@ -13,19 +13,8 @@ export interface Problem extends Said {
   readonly next?: string | undefined;
 }
 
-export const ACTIVITIES = [
-  'serving',
-  /** It serves, but it has an open incident or a detector complains. */
-  'impaired',
-  /** It should serve and does not. */
-  'failing',
-  /** It is within the limit of a first or an ordered start, or it is a job that runs. */
-  'starting',
-  /** An operator has stopped it. */
-  'stopped',
-  'finished',
-  'elsewhere',
-] as const;
+/** The words of reports for the states of subject-state.ts. Read them only through `stateIn`. */
+export const ACTIVITIES = ['serving', 'impaired', 'failing', 'starting', 'stopped', 'finished', 'elsewhere'] as const;
 export type Activity = (typeof ACTIVITIES)[number];
 
 export interface SubjectReport {
@@ -33,8 +22,12 @@ export interface SubjectReport {
   /** It is absent for a member of the store. */
   readonly component?: Name | undefined;
   readonly activity: Activity;
-  /** Why it is not simply serving. */
+  /** The judge's reason for that state. */
   readonly problem?: Problem | undefined;
+  /** For how long it has been in that state. It is absent while all is well with it, and in the reports of 0.7.0. */
+  readonly forMs?: Millis | undefined;
+  /** The first restraint that holds its repair back. */
+  readonly heldBy?: Said | undefined;
   readonly rootCause?: RootCause | undefined;
   /** Their times count from the moment of the report. */
   readonly facts?: readonly BaseFact[] | undefined;
@@ -45,7 +38,7 @@ export interface SubjectReport {
   readonly standsFor?: Name | undefined;
   /** It serves now, but crashes again and again. */
   readonly keepsCrashing?: boolean | undefined;
-  /** Its start has taken long, or it has served and has now failed its probes for long. */
+  /** True if its start or its failing probes have lasted so long that the start of a dependency no longer excuses them. */
   readonly isLasting?: boolean | undefined;
   /** systemd or Docker runs it. */
   readonly isOwned?: boolean | undefined;

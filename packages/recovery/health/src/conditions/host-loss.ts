@@ -5,6 +5,7 @@ import { labelOf } from '@reknit/failover';
 import { conditionId, type HealthCondition, type HostLoss, STORE_ID } from './condition.js';
 import { type HealthEvidence, type HostReport, isReporting } from './evidence.js';
 import { whyNotPromotedIn } from './roles.js';
+import { stateIn } from './subject-state.js';
 import type { KnownSubject } from './subjects.js';
 
 type Outcome = readonly [part: 'done' | 'underWay' | 'left' | 'waits', text: Wording];
@@ -25,9 +26,7 @@ export function withHostLosses(present: Present): readonly HealthCondition[] {
 }
 
 function lossOf(host: string, last: HostReport, present: Present): HostLoss {
-  const ran = last.subjects.filter(
-    ({ activity, isUnplaced }) => !isUnplaced && !['elsewhere', 'stopped', 'finished'].includes(activity),
-  );
+  const ran = last.subjects.filter((each) => !each.isUnplaced && !['elsewhere', 'stopped', 'finished'].includes(stateIn(each)));
   const affected = present.subjects.filter(({ subject }) => ran.some((each) => each.subject === subject));
   const primaries = (last.replicas ?? []).filter(({ term }) => term?.serves === true);
   const outcomes = [
@@ -60,13 +59,13 @@ const nameOf = ({ subject, component }: KnownSubject): Wording =>
 const hasStore = ({ conditions }: Present): boolean => !conditions.some(({ id, outage }) => id === STORE_ID && outage);
 
 function outcomeOf(known: KnownSubject, present: Present): Outcome {
-  const { activity, host, move, reason, isExpected } = known;
+  const { state, host, move, reason, isExpected } = known;
   const name = nameOf(known);
-  if (activity === 'unknown') {
+  if (state === 'unknown') {
     if (move === 'held') return ['left', say('loss.not-moved', { name, reason })];
     return move === 'due' && !isExpected && hasStore(present) ? ['underWay', say('loss.moving', { name })] : ['waits', name];
   }
-  if (activity !== 'starting' && activity !== 'failing') return ['done', say('loss.moved', { name, host })];
+  if (state !== 'starting' && state !== 'down') return ['done', say('loss.moved', { name, host })];
   return hasStore(present) ? ['underWay', say('loss.starting', { name, host })] : ['waits', name];
 }
 

@@ -3,6 +3,7 @@ import { lacksMajority, type PlacedShard, sayKeptFiles } from '@reknit/model';
 import type { HealthCondition } from './condition.js';
 import { deriveConditions } from './derive.js';
 import { type HealthEvidence, isReporting, type ReportingHost, type SubjectReport } from './evidence.js';
+import { isElsewhere, isServing, stateIn } from './subject-state.js';
 
 export interface PlannedHostStop {
   readonly host: string;
@@ -46,7 +47,7 @@ export function outagesAfterStop(evidence: HealthEvidence, stop: PlannedHostStop
   const leaving = reporting
     .filter((each) => !others.includes(each))
     .flatMap(({ report }) => report.subjects)
-    .filter(({ component, activity }) => component === undefined && activity !== 'elsewhere')
+    .filter((each) => each.component === undefined && !isElsewhere(each))
     .map(({ subject }) => subject);
   const ofStore = storeOutage(evidence, stop, leaving);
   const hasRecords = conditions.every(({ kind, outage }) => kind !== 'store' || outage !== true);
@@ -73,7 +74,7 @@ function storeOutage(
   const serving = listed.filter((name) =>
     stop.voters === undefined
       ? members.some((each) => each.name === name && each.status === 'follows-leader' && each.forked === undefined)
-      : reported.some(({ subject, activity }) => subject === name && activity === 'serving'),
+      : reported.some((each) => each.subject === name && stateIn(each) === 'running'),
   );
   const isLostAlready = stop.voters === undefined ? 2 * serving.length <= listed.length : listed.length === 0;
   const voters = listed.filter((name) => name !== stop.removedVoter);
@@ -115,19 +116,18 @@ function databaseOutage({ name, roles = [] }: HealthCondition, { others, losesRe
 }
 
 /** A unit or a container goes on serving when Reknit stops. */
-const serves = ({ activity, isJob, isOwned }: SubjectReport): boolean =>
-  (activity === 'serving' || activity === 'impaired') && !isJob && !isOwned;
+const serves = (report: SubjectReport): boolean => isServing(report) && !report.isJob && !report.isOwned;
 
 function serviceOutage(name: string, situation: Situation): readonly Outage[] {
   const { own, others, handsOver, drainedHosts, singletons, losesRecords, hasRecords } = situation;
-  const isServing = (each: SubjectReport): boolean => each.component === name && serves(each);
-  const here = own.filter(isServing).map(({ subject }) => subject);
-  const servesElsewhere = others.some(({ report }) => report.subjects.some(isServing));
+  const servesIt = (each: SubjectReport): boolean => each.component === name && serves(each);
+  const here = own.filter(servesIt).map(({ subject }) => subject);
+  const servesElsewhere = others.some(({ report }) => report.subjects.some(servesIt));
   if (here.length === 0 && !servesElsewhere) return [];
   const outage = (why: string): readonly Outage[] => [{ kind: 'service', name, text: `${name} would not serve, because ${why}` }];
   if (losesRecords && singletons.includes(name)) return outage('it is stopped without the store (whenCutOff: stop)');
   if (servesElsewhere) return [];
-  const staying = own.filter(isServing).flatMap(({ subject, files }) => (files ? sayKeptFiles(subject, files).text : []));
+  const staying = own.filter(servesIt).flatMap(({ subject, files }) => (files ? sayKeptFiles(subject, files).text : []));
   if (staying.length === here.length) return outage(staying[0]!);
   if (!handsOver) return outage('it serves only here, and is not handed over');
   if (!hasRecords) return outage('it serves only here, and nothing moves without the store');

@@ -19,7 +19,7 @@ export function withRootCauses(
         own,
         callers.filter((each) => blamedBy(each) === own.name && isCertain(each)),
       );
-    const failing = instances.filter(({ activity }) => activity === 'failing');
+    const failing = instances.filter(({ state }) => state === 'down');
     // An instance that has not been examined yet is taken to fail like the others.
     const isExplained = failing.every((each) => each.rootCause === undefined || callers.includes(each));
     const [blamed] = isExplained ? failing.flatMap((each) => blamedBy(each) ?? []) : [];
@@ -43,8 +43,8 @@ const failsApart = ({ rootCause: own }: KnownSubject, dependency: readonly Known
   (own.location === 'host' || own.location === 'deployment') &&
   dependency.every(({ rootCause, isJob }) => !isJob && rootCause?.name !== own.name);
 
-function blamedBy({ rootCause, activity, component, isExpected }: KnownSubject): string | undefined {
-  if (activity !== 'failing' || isExpected || rootCause === undefined) return undefined;
+function blamedBy({ rootCause, state, component, isExpected }: KnownSubject): string | undefined {
+  if (state !== 'down' || isExpected || rootCause === undefined) return undefined;
   if (rootCause.confidence !== 'confirmed' && rootCause.chain === undefined) return undefined;
   const { location, blamed } = rootCause;
   return location === 'dependency' && blamed?.kind === 'component' && blamed.name !== component ? blamed.name : undefined;

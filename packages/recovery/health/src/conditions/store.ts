@@ -53,13 +53,13 @@ function membersOf(
     const subject = supervised.find((each) => each.subject === name);
     const answer = members.find((each) => each.name === name);
     // The cluster has removed a member of a lost host.
-    if (answer === undefined && isListKnown && subject?.activity === 'unknown') return [];
+    if (answer === undefined && isListKnown && subject?.state === 'unknown') return [];
     const reported = subject === undefined ? undefined : judgeReported(subject, known);
     const isOutsider = answer === undefined && isListKnown && reported?.state === 'ok';
     const judgement = isOutsider ? { ...reported, ...notListed() } : withAnswer(reported, answer, now);
     const needsMajority =
       (answer?.status === 'no-leader' && answer.forked === undefined) ||
-      (subject?.activity === 'failing' && subject.needs.includes('store'));
+      (subject?.state === 'down' && subject.needs.includes('store'));
     const hasAlarm = subject?.refusesWrites === true || (answer?.alarm !== undefined && judgement.state !== 'ok');
     return [{ ...judgement, name, votes: answer?.votes ?? true, needsMajority, hasAlarm }];
   });
@@ -68,11 +68,11 @@ function membersOf(
 const notListed = (): Verdict => ({ state: 'degraded', reason: say('member.not-listed'), next: 'reknit member list' });
 
 function judgeReported(subject: KnownSubject, known: readonly HealthCondition[]): Judgement {
-  const { activity, host, reason, evidenceAt, next, nextOn, isExpected } = subject;
-  if (activity === 'serving') return { state: 'ok', reason: say('member.ok'), evidenceAt };
-  const state = activity === 'impaired' ? 'degraded' : activity === 'unknown' ? 'unknown' : 'down';
-  const causedBy = subject.causedBy ?? (activity === 'failing' ? brokenCertificates(known, host)?.id : undefined);
-  return { state, reason: withCode(reason, 'member.unhealthy'), evidenceAt, next, nextOn, expected: isExpected, causedBy };
+  const { state: own, since, host, reason, evidenceAt, next, nextOn, isExpected } = subject;
+  if (own === 'running') return { state: 'ok', reason: say('member.ok'), evidenceAt };
+  const state = own === 'degraded' || own === 'unknown' ? own : 'down';
+  const causedBy = subject.causedBy ?? (own === 'down' ? brokenCertificates(known, host)?.id : undefined);
+  return { state, reason: withCode(reason, 'member.unhealthy'), evidenceAt, since, next, nextOn, expected: isExpected, causedBy };
 }
 
 const brokenCertificates = (known: readonly HealthCondition[], host: string | undefined): HealthCondition | undefined =>

@@ -4,7 +4,6 @@ import { say, type Wording } from '@reknit/base/codes';
 import { shiftedFacts } from '@reknit/model';
 import { conditionId, type HealthCondition } from './condition.js';
 import {
-  type Activity,
   type HealthEvidence,
   type HostEvidence,
   isInMaintenance,
@@ -12,6 +11,7 @@ import {
   nameIfRemote,
   type SubjectReport,
 } from './evidence.js';
+import { isElsewhere, type ReportedState, stateIn } from './subject-state.js';
 
 export interface KnownSubject
   extends Pick<
@@ -30,8 +30,9 @@ export interface KnownSubject
     | 'keepsCrashing'
     | 'isLasting'
   > {
-  /** `unknown` means that no host with a fresh report has it. */
-  readonly activity: Exclude<Activity, 'elsewhere'> | 'unknown';
+  readonly state: Exclude<ReportedState, 'elsewhere'>;
+  /** When that state began, if its host says so. */
+  readonly since: number | undefined;
   readonly host: string | undefined;
   readonly reason: Wording;
   readonly evidenceAt: number | undefined;
@@ -52,9 +53,8 @@ interface Claim {
 }
 
 /** During a move two hosts speak of one subject, and the one that has come further is right. */
-const PREFERENCE: readonly Activity[] = ['serving', 'impaired', 'finished', 'starting', 'failing', 'stopped'];
-const rankOf = ({ activity, isUnplaced }: SubjectReport): number =>
-  isUnplaced ? PREFERENCE.length : PREFERENCE.indexOf(activity);
+const PREFERENCE: readonly ReportedState[] = ['running', 'degraded', 'finished', 'starting', 'down', 'unknown', 'stopped'];
+const rankOf = (report: SubjectReport): number => (report.isUnplaced ? PREFERENCE.length : PREFERENCE.indexOf(stateIn(report)));
 
 /** @param hosts the conditions of the hosts */
 export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCondition[]): readonly KnownSubject[] {
@@ -65,7 +65,7 @@ export function knownSubjects(evidence: HealthEvidence, hosts: readonly HealthCo
   const declared = [...claims.values()].filter((all) => !all.every((claim) => isScaledAway(claim, evidence)));
   return declared.map((all) => {
     const [fresh] = all
-      .filter(({ host, report }) => isReporting(host) && report.activity !== 'elsewhere')
+      .filter(({ host, report }) => isReporting(host) && !isElsewhere(report))
       .sort((left, right) => rankOf(left.report) - rankOf(right.report));
     return fresh === undefined ? missing(all, evidence, hosts) : reported(fresh, evidence);
   });
@@ -86,7 +86,8 @@ function isScaledAway({ host, report: { component } }: Claim, { hosts }: HealthE
 function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubject {
   const { subject, component, isJob, refusesWrites, problem, needs = [], tracedNeeds } = report;
   // The caller has left out the subjects that are elsewhere.
-  const activity = report.isUnknown ? 'unknown' : (report.activity as KnownSubject['activity']);
+  const state = stateIn(report) as KnownSubject['state'];
+  const evidenceAt = now - (host.ageMs ?? 0);
   return {
     subject,
     component,
@@ -95,23 +96,30 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     isOwned: report.isOwned,
     isUnprobed: report.isUnprobed,
     rootCause: report.rootCause,
-    facts: shiftedFacts(report.facts, now - (host.ageMs ?? 0)),
+    facts: shiftedFacts(report.facts, evidenceAt),
     notices: report.notices,
     calls: report.calls,
     keepsCrashing: report.keepsCrashing,
     isLasting: report.isLasting === true && !isInMaintenance(report, host),
     refusesWrites,
-    activity,
+    state,
+    since: report.forMs === undefined ? undefined : evidenceAt - report.forMs,
     host: host.name,
-    reason: problem ?? activity,
-    evidenceAt: now - (host.ageMs ?? 0),
+    reason: problem ?? state,
+    evidenceAt,
     next: problem?.next,
     nextOn: nameIfRemote(host),
     // A learnt call must not make a failure expected, as a declared dependency that was stopped does.
     needs: tracedNeeds === undefined ? needs : needs.filter((name) => !tracedNeeds.includes(name)),
-    isExpected: activity === 'starting' || activity === 'stopped' || isInMaintenance(report, host),
+    isExpected: state === 'starting' || state === 'stopped' || isInMaintenance(report, host),
     causedBy: undefined,
   };
+}
+
+/** A subject that was stopped or had finished stays so when its host is lost. */
+function stateOnceLost(last: Claim | undefined): KnownSubject['state'] {
+  const state = last && stateIn(last.report);
+  return state === 'stopped' || state === 'finished' ? state : 'unknown';
 }
 
 const moveOf = (seen: Claim | undefined): KnownSubject['move'] =>
@@ -120,13 +128,14 @@ const moveOf = (seen: Claim | undefined): KnownSubject['move'] =>
 /** It was on a host that does not report, or it is on its way to another one. */
 function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonly HealthCondition[]): KnownSubject {
   const [last] = all
-    .filter(({ report }) => report.activity !== 'elsewhere')
+    .filter(({ report }) => !isElsewhere(report))
     .sort((left, right) => (left.host.ageMs ?? 0) - (right.host.ageMs ?? 0));
   const seen = all.find(({ host }) => isReporting(host));
   const name = last?.host.name ?? seen?.report.placedOn;
   const host = hosts.find((each) => each.name === name && each.state !== 'ok');
   const { subject, component, isJob, problem } = (seen ?? last ?? all[0]!).report;
-  const isSettled = last?.report.activity === 'stopped' || last?.report.activity === 'finished';
+  const state = stateOnceLost(last);
+  const isSettled = last !== undefined && state !== 'unknown';
   const isWanted = last?.report.isStranded !== true && (isSettled || host?.expected === true);
   const isHeld = seen?.report.problem?.next !== undefined;
   const lost = say(host?.state === 'unknown' ? 'instance.host-silent' : 'instance.host-down');
@@ -135,7 +144,8 @@ function missing(all: readonly Claim[], evidence: HealthEvidence, hosts: readonl
     subject,
     component,
     isJob,
-    activity: isSettled ? last.report.activity : 'unknown',
+    state,
+    since: undefined,
     host: name,
     reason: isSettled ? (last.report.problem ?? reason) : reason,
     evidenceAt: last?.host.ageMs === undefined ? undefined : evidence.now - last.host.ageMs,

@@ -4,7 +4,7 @@
 // on with it, and no clock of another host counts.
 
 import type { Millis } from '@reknit/base';
-import type { EngineStatus, Standing } from '@reknit/health';
+import type { EngineStatus, SubjectState } from '@reknit/health';
 import type { Incident, Policy, RootCause } from '@reknit/model';
 import type { ProcessIdentity } from '@reknit/runtime';
 
@@ -46,7 +46,10 @@ export interface Verdict {
 /** What one subject contributes to a goal. */
 export interface Part extends Verdict {
   readonly subject: string;
-  readonly standing: Standing;
+  /** The judge's state of it. */
+  readonly standing: SubjectState;
+  /** A start is under way and within its limit, whether or not it repairs a failure. An agent of 0.7.0 says that by `standing`. */
+  readonly isBeingStarted?: boolean | undefined;
   readonly rootCause?: RootCause | undefined;
   /** Nothing but an operator or a later retry starts it. */
   readonly givenUp?: 'for good' | 'until a retry' | undefined;

@@ -2,10 +2,10 @@
 // when the order failed and the engine, or somebody else, brought it back in another way.
 import type { Millis } from '@reknit/base';
 import { type MessageCode, means } from '@reknit/base/codes';
-import { standingOf } from '@reknit/health';
+import { stateOf } from '@reknit/health';
 import { componentOf, formatSeconds, type Incident, isClosed } from '@reknit/model';
 import { type Goal, type GoalFacts, newGoal, type OrderAction, type OrderAim, type Verdict } from './goal.js';
-import { awaitingApproval, limitOf } from './subject-verdict.js';
+import { awaitingApproval, limitOf } from './subject-goal.js';
 
 /** The engine's own limits for a stop, a start and a verification end an order first. This is for whatever they do not cover. */
 const SPARE_MS: Millis = 10 * 60_000;
@@ -63,9 +63,8 @@ function limitFor(action: OrderAction, subject: string, { status, components }: 
 function judgeIncident(aim: OrderAim, incident: Incident, { status }: GoalFacts): Verdict {
   const { phase, subject } = incident;
   const own = status.subjects.find((each) => each.subject === subject);
-  const standing = own && standingOf(own);
   if (phase.kind === 'resolved') {
-    const reason = whyUnfulfilled(aim, incident, standing === 'finished');
+    const reason = whyUnfulfilled(aim, incident, own !== undefined && stateOf(own) === 'finished');
     return { state: reason === undefined ? 'reached' : 'failed', reason };
   }
   const isUntouched = aim.found !== undefined;

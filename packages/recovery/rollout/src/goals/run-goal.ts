@@ -1,10 +1,9 @@
 // Advances the goal that some subjects run, and that the store serves through those of them that are members.
 import type { Millis } from '@reknit/base';
-import type { SubjectStatus } from '@reknit/health';
-import { isGivenUp, isRunning, standingOf } from '@reknit/health';
+import { isGivenUp, isReady, type SubjectStatus, stateOf, stateOfPhase } from '@reknit/health';
 import { componentOf, formatSeconds } from '@reknit/model';
 import type { Goal, GoalFacts, Part, RunAim } from './goal.js';
-import { judgeSubject, limitOf, type SubjectVerdict } from './subject-verdict.js';
+import { limitOf, type SubjectVerdict, verdictOnSubject } from './subject-goal.js';
 
 /** The engine looks at what it holds back every 2 s. A host of a fleet also waits for the others, which are started separately. */
 export const PATIENCE_MS: Readonly<Record<'alone' | 'inFleet', Millis>> = { alone: 5000, inFleet: 10_000 };
@@ -24,7 +23,8 @@ export function advanceRun(goal: Goal, aim: RunAim, facts: GoalFacts, passedMs: 
   const all = subjects.map((own) => advancePart(earlier.get(own.subject), own, aim, facts, passedMs));
   const open = all.filter(({ part }) => part.state === 'pending');
   const ownMembers = all.map(({ part }) => part).filter(({ subject }) => members.includes(subject));
-  const awaitsStore = aim.kind === 'up' && ownMembers.some(({ standing }) => standing === 'running') && !facts.isStoreServing;
+  const hasReadyMember = subjects.some((own) => members.includes(own.subject) && isReady(own) && own.escalated === undefined);
+  const awaitsStore = aim.kind === 'up' && hasReadyMember && !facts.isStoreServing;
   const spentMs = goal.spentMs + passedMs;
   const mayElect = !isInFleet && ownMembers.every(({ state }) => state !== 'failed') && spentMs < STORE_WITHIN_MS;
   const busy = open.filter(({ isIdle }) => isIdle !== true);
@@ -54,7 +54,7 @@ function advancePart(last: Part | undefined, own: SubjectStatus, aim: RunAim, fa
   const ready = readyAfter(last, own, passedMs);
   const oldEscalation = last === undefined ? own.escalated : last.oldEscalation;
   const isNewlyEscalated = own.escalated !== undefined && own.escalated !== oldEscalation;
-  const { isIdle, awaitsDependency, ...verdict } = judgeSubject({
+  const { isIdle, awaitsDependency, ...verdict } = verdictOnSubject({
     own,
     aim,
     facts,
@@ -66,7 +66,18 @@ function advancePart(last: Part | undefined, own: SubjectStatus, aim: RunAim, fa
   const spentMs = (last?.spentMs ?? 0) + (isAtWork && last !== undefined ? passedMs : 0);
   const limitMs = limitOf({ own, aim, component });
   const givenUp = whyGivenUp(own, verdict, component === undefined);
-  const now: Part = { standing: standingOf(own), ...verdict, subject, rootCause, givenUp, oldEscalation, spentMs, ready };
+  const isBeingStarted = stateOfPhase(own.state) === 'starting' && own.isOverdue !== true;
+  const now: Part = {
+    standing: stateOf(own),
+    isBeingStarted,
+    ...verdict,
+    subject,
+    rootCause,
+    givenUp,
+    oldEscalation,
+    spentMs,
+    ready,
+  };
   const advanced = { leftMs: limitMs - spentMs, hasIncident: (own.incident ?? own.escalated) !== undefined };
   // The retries of a failed start do not make it pending again.
   if (verdict.state === 'pending' && last?.state === 'failed')
@@ -79,7 +90,7 @@ function advancePart(last: Part | undefined, own: SubjectStatus, aim: RunAim, fa
 }
 
 function readyAfter(last: Part | undefined, own: SubjectStatus, passedMs: Millis): Part['ready'] {
-  const pid = isRunning(own) ? own.process?.pid : undefined;
+  const pid = isReady(own) ? own.process?.pid : undefined;
   return pid === undefined ? undefined : { pid, forMs: last?.ready?.pid === pid ? last.ready.forMs + passedMs : 0 };
 }
 

@@ -3,10 +3,9 @@
 
 import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
-import type { SubjectReport } from '@reknit/health';
 import type { Incident } from '@reknit/model';
 import { describeAge, sayExit } from '@reknit/model';
-import type { HostContext } from '../host-context.js';
+import type { Problem, SubjectReport } from './evidence.js';
 
 const CRASHES_MIN = 5;
 const WITHIN_MS: Millis = 10 * 60_000;
@@ -14,14 +13,17 @@ const WITHIN_MS: Millis = 10 * 60_000;
 const STABLE_MS_MIN: Millis = 60_000;
 const STABLE_INTERVALS = 3;
 
+interface Crashes extends Pick<SubjectReport, 'rootCause' | 'facts' | 'keepsCrashing'> {
+  readonly reason: Problem;
+  readonly onset: number;
+}
+
+/** @param own the incidents of one subject, oldest first */
 export function recurringCrashes(
-  host: HostContext,
-  subject: string,
-  readySince: number,
-): Pick<SubjectReport, 'problem' | 'rootCause' | 'facts'> | undefined {
-  const now = host.stamp();
+  own: readonly Incident[],
+  { now, readySince }: Readonly<Record<'now' | 'readySince', number>>,
+): Crashes | undefined {
   if (now - readySince > WITHIN_MS) return undefined;
-  const own = host.incidents().filter((each) => each.subject === subject);
   const crashes = own.slice(own.findLastIndex(involvesPerson) + 1).filter((each) => weightOf(each) > 0);
   const last = crashes.at(-1);
   if (last === undefined) return undefined;
@@ -36,7 +38,9 @@ export function recurringCrashes(
     exit: sayExit(last.patient.exit),
   });
   return {
-    problem: { ...problem, next: `reknit incident ${last.id}` },
+    reason: { ...problem, next: `reknit incident ${last.id}` },
+    onset: series[0]!.moments.onset,
+    keepsCrashing: true,
     rootCause: series.findLast(({ rootCause }) => rootCause)?.rootCause,
     facts: series.findLast(({ facts }) => facts)?.facts,
   };

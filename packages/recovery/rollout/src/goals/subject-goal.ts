@@ -1,6 +1,7 @@
-// Judges whether one subject runs as it is meant to. This is the only place that reads a supervisor's state for a command's outcome.
+// Decides whether a goal still waits for one subject, has reached it or has failed. The judge says whether the subject is well, and its
+// supervisor whether anything is still at work on it.
 import { type Millis, ownValue } from '@reknit/base';
-import type { SubjectStatus } from '@reknit/health';
+import { isGivenUp, isReady, type SubjectStatus, serves, stateOf } from '@reknit/health';
 import { componentOf, type Incident, isPlannedChange } from '@reknit/model';
 import type { GoalComponent, GoalFacts, RunAim, Verdict } from './goal.js';
 
@@ -9,8 +10,8 @@ export interface SubjectVerdict extends Verdict {
   readonly isIdle?: boolean;
   /** It waits only for what it depends on. */
   readonly awaitsDependency?: boolean;
-  /** It has a process, but does not do what it is for. */
-  readonly standing?: 'down';
+  /** The goal tells of something larger than the subject in its place: a database without a primary, or a member whose store it awaits. */
+  readonly standing?: 'down' | 'running';
 }
 
 export interface Judged {
@@ -50,30 +51,31 @@ export function limitOf({ own, aim, component }: Pick<Judged, 'own' | 'aim' | 'c
   return startMs + soakMs + (component?.hooks?.['before-start']?.timeoutMs ?? 0) + GRACE_MS;
 }
 
-export function judgeSubject(judged: Judged): SubjectVerdict {
-  const verdict = judgeState(judged);
+export function verdictOnSubject(judged: Judged): SubjectVerdict {
+  const verdict = verdictByState(judged);
   // The cause is worth a few seconds.
   return verdict.state === 'failed' && judged.own.isBeingExamined === true ? pending(verdict.reason) : verdict;
 }
 
-function judgeState(judged: Judged): SubjectVerdict {
+function verdictByState(judged: Judged): SubjectVerdict {
   const { own, aim, facts, component } = judged;
-  const { state, reason, joining } = own;
+  const { reason, joining } = own;
+  const state = stateOf(own);
   const incident = facts.status.open.find(({ id }) => id === (own.incident ?? own.escalated));
-  if (state === 'elsewhere' || state === 'retired') return { ...REACHED, reason };
-  if (own.isOwned && aim.kind !== 'start') return judgeOwned(own);
-  if (state === 'parked') return aim.kind === 'up' ? { ...REACHED, reason } : failed(reason);
+  if (state === 'elsewhere' || state === 'removed') return { ...REACHED, reason };
+  if (own.isOwned && aim.kind !== 'start') return verdictOnOwned(own);
+  if (state === 'stopped') return aim.kind === 'up' ? { ...REACHED, reason } : failed(reason);
   if (state === 'finished') return own.escalated === undefined ? REACHED : failed(reasonIn(incident) ?? reason);
   // To observe a program that does not answer may be the very purpose.
-  if (component?.observe !== undefined && (state === 'starting' || state === 'living')) return REACHED;
-  if (state === 'halted') return failed(reason);
+  if (component?.observe !== undefined && (own.state === 'starting' || isReady(own))) return REACHED;
+  if (isGivenUp(own)) return failed(reason);
   if (aim.kind === 'rejoin' && (joining?.isFailing || joining?.isKept)) return failed(joining.text);
-  if (state === 'living') return judgeLiving(judged, incident);
-  return failureOfStart(judged, incident) ?? judgeUnready(judged, incident);
+  if (isReady(own)) return verdictOnReady(judged, incident);
+  return failureOfStart(judged, incident) ?? verdictOnUnready(judged, incident);
 }
 
 /** Nothing waits for what an owner runs, once the owner has been heard. */
-const judgeOwned = ({ state, reason }: SubjectStatus): SubjectVerdict =>
+const verdictOnOwned = ({ state, reason }: SubjectStatus): SubjectVerdict =>
   state === 'new' || state === 'looking' ? pending(reason) : { ...REACHED, reason };
 
 /** Returns undefined while nothing speaks against the start. */
@@ -105,7 +107,7 @@ function hopelessStart({ own, aim, component }: Judged, incident: Incident | und
   return isIncurable && own.incident !== undefined && (incident?.attempt ?? 0) > 1 ? failed('it keeps exiting') : undefined;
 }
 
-function judgeUnready(judged: Judged, incident: Incident | undefined): SubjectVerdict {
+function verdictOnUnready(judged: Judged, incident: Incident | undefined): SubjectVerdict {
   const { own, aim, facts, component } = judged;
   const { state, reason, coded } = own;
   if (state !== 'held' && state !== 'waiting') {
@@ -115,7 +117,7 @@ function judgeUnready(judged: Judged, incident: Incident | undefined): SubjectVe
   }
   if (aim.kind === 'start') return failed(reason);
   // The role of a database holds an instance while it prepares its data.
-  const write = state === 'held' && incident === undefined ? judgeWrites(judged) : REACHED;
+  const write = state === 'held' && incident === undefined ? verdictOnWrites(judged) : REACHED;
   if (write.state !== 'reached') return { ...write, reason: reason ?? write.reason };
   const codes = coded?.heldBy?.map(({ code }) => code ?? '') ?? [];
   const awaitsDependency = codes.length > 0 && codes.every((code) => DEPENDENCY_CODES.has(code));
@@ -128,25 +130,28 @@ const DEPENDENCY_CODES: ReadonlySet<string> = new Set([
   'restraint.dependency-unhealthy',
 ]);
 
-function judgeLiving(judged: Judged, incident: Incident | undefined): SubjectVerdict {
+function verdictOnReady(judged: Judged, incident: Incident | undefined): SubjectVerdict {
   const { own, aim, component, readyForMs } = judged;
-  // The store as a whole tells whether a member serves.
-  if (component === undefined || (aim.kind === 'start' && incident?.phase.kind !== 'verifying')) return REACHED;
+  // A member answers no read without a majority, which the goal awaits for the store as a whole.
+  if (component === undefined) return own.escalated === undefined ? { ...REACHED, standing: 'running' } : REACHED;
+  if (aim.kind === 'start' && incident?.phase.kind !== 'verifying') return REACHED;
   if (incident?.phase.kind === 'awaiting-approval') return awaitingApproval(incident);
   if (own.escalated !== undefined) return failed(reasonIn(incident));
   // A program without a probe lives for a moment at each retry. It has started only once that start is verified.
   if (incident !== undefined)
     return incident.phase.kind === 'verifying' || isPlannedChange(incident) ? pending('it is being verified') : idle(own.summary);
+  // Its probes fail, and its incident has yet to be opened.
+  if (!serves(stateOf(own))) return pending(own.health?.reason?.text);
   if (aim.isNew === true && judged.facts.outdated.includes(own.subject)) return pending('it is restarted for the changed file');
   if (aim.isNew === true && isUnprobed(component) && readyForMs < UNPROBED_START_MS) return pending(undefined);
-  return judgeWrites(judged);
+  return verdictOnWrites(judged);
 }
 
 /** A database answers while it is still a replica. In a fleet its first write depends on other hosts. */
-function judgeWrites({ own, aim, facts, component, readyForMs }: Judged): SubjectVerdict {
+function verdictOnWrites({ own, aim, facts, component, readyForMs }: Judged): SubjectVerdict {
   if (component?.replication === undefined || aim.kind === 'start') return REACHED;
   if (aim.kind === 'rejoin')
-    return own.state === 'living' && own.joining === undefined && own.writes !== undefined
+    return isReady(own) && own.joining === undefined && own.writes !== undefined
       ? REACHED
       : pending(own.joining?.text ?? 'it has not joined its database yet');
   const instances = facts.status.subjects.filter(({ subject }) => componentOf(subject) === component.name);
