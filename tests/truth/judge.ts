@@ -1,6 +1,7 @@
 // Decides whether Reknit told the truth and did no harm in a recorded run. Pure. tests/truth/README.md lists the
 // rules.
 import { describeStep } from './faults.js';
+import { judgeAgreement } from './judge-agreement.js';
 import { judgeClients } from './judge-clients.js';
 import { judgeCommands } from './judge-commands.js';
 import { judgeHarm } from './judge-harm.js';
@@ -15,6 +16,7 @@ export function judge(history: History): Violation[] {
   const timeline = new Timeline(history);
   return [
     ...judgeStatuses(timeline),
+    ...judgeAgreement(timeline),
     ...judgePages(timeline),
     ...judgeClients(timeline),
     ...judgeCommands(timeline),

@@ -57,6 +57,7 @@ export async function runPlan(world: World, plan: Plan): Promise<History> {
     hasProxy: plan.hasProxy,
     hasClients: plan.hasClients,
     requests: world.requests?.()?.slice(),
+    views: world.views?.().slice(),
     ...run.recording,
     pages: [...world.pages()],
   };

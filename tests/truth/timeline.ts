@@ -37,6 +37,7 @@ export interface Violation {
     | 'false-condition'
     | 'false-backup-claim'
     | 'false-verified'
+    | 'contradiction'
     | 'missing-page'
     | 'unpaged-clients'
     | 'false-path'

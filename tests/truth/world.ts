@@ -288,6 +288,30 @@ export interface ReceivedPage {
   readonly rootCause?: { readonly name: string };
 }
 
+/** What one host shows at one instant. Each list of instances has the word for their state, by name. */
+export interface View {
+  readonly at: number;
+  readonly host: Host;
+  /** The page that this host has sent at that instant. */
+  readonly page?: ReceivedPage | undefined;
+  readonly status: {
+    readonly health: string;
+    readonly conditions: readonly {
+      readonly id: string;
+      readonly state: State;
+      readonly outage?: boolean | undefined;
+      readonly expected?: boolean | undefined;
+      readonly unsteady?: string | undefined;
+      readonly isDatabase?: boolean;
+    }[];
+    readonly instances: Readonly<Record<string, string>>;
+    /** The instances that another host reports as its own. */
+    readonly alsoElsewhere: readonly string[];
+  };
+  readonly why: { readonly isQuiet: boolean; readonly instances: Readonly<Record<string, string | undefined>> };
+  readonly dashboard: { readonly isWell: boolean; readonly instances: Readonly<Record<string, string>> };
+}
+
 /** A deployment that was started. Calls overlap: `look` and `write` go on during every other call. */
 export interface World {
   now(): number;
@@ -308,6 +332,8 @@ export interface World {
   pages(): readonly ReceivedPage[];
   /** The requests of the checked clients that have ended so far. */
   requests?(): readonly Request[] | undefined;
+  /** What each host has shown whenever it was asked for its status, or has sent a page. */
+  views?(): readonly View[];
 }
 
 /** Something that happened at an unknown moment between two times. */
@@ -345,4 +371,5 @@ export interface History extends Deployment {
   readonly restores: readonly (Span & { readonly restored: Restored })[];
   readonly pages: readonly ReceivedPage[];
   readonly requests?: readonly Request[] | undefined;
+  readonly views?: readonly View[] | undefined;
 }

@@ -2,6 +2,7 @@
 // its data directory are real. The journal, the sockets and the processes are simulated.
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { ChannelSpec } from '@reknit/config';
+import type { Engine } from '@reknit/engine';
 import type { PageChannel } from '@reknit/health';
 import { type AgentPlatform, agentConfigPath, createAgent, parseAgentConfig, unmarkStopping } from '@reknit/host/agent';
 import { askAgent, namedStartDeclaration, planUp, readLayout, readSettingsFile } from '@reknit/operations/cluster';
@@ -43,6 +44,7 @@ export interface InstallationOptions {
 export class Installation {
   readonly #options: InstallationOptions;
   #exited: Promise<void> | undefined;
+  #engine: Engine | undefined;
 
   constructor(options: InstallationOptions) {
     this.#options = options;
@@ -50,6 +52,11 @@ export class Installation {
 
   get hasAgent(): boolean {
     return this.#options.host.machine.state !== 'ended';
+  }
+
+  /** It is undefined unless an agent takes commands. */
+  get engine(): Engine | undefined {
+    return this.hasAgent ? this.#engine : undefined;
   }
 
   /** As `reknit up -f FILE`, without its checks of the real machine. It boots the host, and resolves once the agent takes commands. */
@@ -74,6 +81,7 @@ export class Installation {
   async startAgent(): Promise<void> {
     const { host, dataDir, store, databases, proxies, backups, channel, log, onFatal } = this.#options;
     const ended = new AbortController();
+    this.#engine = undefined;
     const booted = host.machine.boot({ log, onFatal, onEnd: () => ended.abort() });
     const runtime: Runtime = { ...booted, processes: host.tracking(booted.processes) };
     const configFile = agentConfigPath(dataDir);
@@ -95,6 +103,7 @@ export class Installation {
       { ...parseAgentConfig(readFileSync(configFile, 'utf8')), probeEveryMs: PROBE_EVERY_MS },
       platform,
     );
+    this.#engine = agent.engine;
     this.#exited = agent.ended.then(() => host.machine.kill());
   }
 

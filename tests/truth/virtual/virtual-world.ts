@@ -15,6 +15,7 @@ import { giveOrder } from '@reknit/operations/orders';
 import { type Clock, type Logger, sleep } from '@reknit/runtime';
 import { createWorld, type Prng, type World as Simulation } from '@reknit/runtime/simulated';
 import { upstreamFileOf } from '../declaration.js';
+import type { View } from '../world.js';
 import {
   type Breakage,
   type Command,
@@ -51,6 +52,7 @@ import { SECRET } from './solo-member.js';
 import { type Caller, ModelStore, type Topology } from './store.js';
 import { VirtualTime } from './time.js';
 import { transportOver } from './transport.js';
+import { viewOf } from './views.js';
 
 const WRITE_TIMEOUT_MS: Millis = 2000;
 const MAINTENANCE_MS: Millis = 24 * 3_600_000;
@@ -86,6 +88,7 @@ export class VirtualWorld implements World {
   readonly #links: Links;
   readonly #proxies: Proxies;
   readonly #pages: ReceivedPage[] = [];
+  readonly #views: View[] = [];
   readonly #onLog: LogListener | undefined;
 
   constructor(plan: Plan, onLog?: LogListener) {
@@ -298,6 +301,7 @@ export class VirtualWorld implements World {
 
   async status(host: Host): Promise<Status> {
     const { health, conditions, agent } = await this.#installations[host].run(() => readStatus(findCluster(undefined), 'fleet'));
+    await this.#noteView(host);
     const openIncidents = (agent?.open ?? []).map(({ id, subject, phase }) => ({ id, subject, phase: phase.kind }));
     return { health, openIncidents, exitCode: health === 'healthy' ? 0 : 1, conditions, backup: agent?.backup ?? null };
   }
@@ -308,6 +312,15 @@ export class VirtualWorld implements World {
 
   requests(): readonly Request[] | undefined {
     return this.#plan.hasClients ? this.#proxies.requests : undefined;
+  }
+
+  views(): readonly View[] {
+    return this.#views;
+  }
+
+  async #noteView(host: Host, page?: ReceivedPage): Promise<void> {
+    const [at, { engine }] = [this.now(), this.#installations[host]];
+    if (engine !== undefined) this.#views.push({ at, host, page, ...(await viewOf(engine)) });
   }
 
   /** A request to a database is a write. */
@@ -359,7 +372,10 @@ export class VirtualWorld implements World {
       return {
         name: 'the checker',
         resolved: true,
-        send: async (page) => void this.#pages.push({ ...page, receivedAt: this.now(), ...(filter && { filter }) }),
+        send: async (page) => {
+          this.#pages.push({ ...page, receivedAt: this.now(), ...(filter && { filter }) });
+          void this.#noteView(name, this.#pages.at(-1)).catch((error) => this.time.fail(error));
+        },
       };
     };
     const log: Logger = {
