@@ -1,6 +1,6 @@
 // What the process driver tells the examiner about one instance.
 import type { Instruments, ProbeRecord, ProbeSpec } from '@reknit/diagnosis';
-import type { RecentChange } from '@reknit/diagnosis/causes';
+import type { CauseFacts, RecentChange } from '@reknit/diagnosis/causes';
 import type { Variable } from '@reknit/launch';
 import { type Mount, readMounts } from '@reknit/linux';
 import type { ExaminedInstance } from './examined-instance.js';
@@ -27,6 +27,7 @@ export interface OwnedView {
   readonly account?: { readonly uid: number; readonly gid?: number | undefined } | undefined;
   /** By its owner's records, it had run for a while before an exit that came before the first look. */
   readonly hasRunUnseen?: boolean;
+  readonly binding?: CauseFacts['binding'];
   /** Returns the mounts that it sees. */
   mounts(): readonly Mount[];
   /** The restarts and the new containers that others have asked its owner for. */

@@ -63,6 +63,10 @@ export interface Container {
     readonly RestartPolicy?: { readonly Name: string; readonly MaximumRetryCount?: number };
     readonly AutoRemove?: boolean;
     readonly Memory: number;
+    /** Each is `container:ID` if it has joined that namespace of another container. */
+    readonly NetworkMode?: string;
+    readonly IpcMode?: string;
+    readonly PidMode?: string;
     readonly PortBindings: Bindings | null;
   };
   readonly Mounts: readonly { readonly Source: string; readonly Destination: string }[] | null;
@@ -229,7 +233,6 @@ export function declarationOf(name: string, container: Container): ServiceDeclar
       .map(({ Source, Destination }) => ({ source: Source, target: Destination })),
     logFiles: [],
     requires: label('depends_on').map((entry) => `${label('project')}/${entry.split(':')[0]}`),
-    restartsWith: [],
     instances: [],
     isRestartedByOwner: !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? ''),
     hasHealthCheck: (Config.Healthcheck?.Test?.[0] ?? 'NONE') !== 'NONE',

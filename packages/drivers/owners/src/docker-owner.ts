@@ -43,8 +43,9 @@ import type {
   ServiceFollower,
   ServiceState,
 } from './owner.js';
-import { refuseRestart, refuseStart } from './preconditions.js';
+import { refuseRestart, refuseStart, skipped } from './preconditions.js';
 import { cgroupOf } from './service-processes.js';
+import { hasJoinedAnother, SharedNamespaces } from './shared-namespaces.js';
 import type { Environment } from './systemctl.js';
 
 /** A daemon that hangs keeps its streams open, so it is asked now and then. */
@@ -80,6 +81,9 @@ export class DockerOwner implements Owner {
   readonly #followers: Followers;
   readonly #users: ContainerUsers;
   readonly #loans: LentPolicies;
+  readonly #namespaces: SharedNamespaces;
+  /** The names of those that have joined a namespace of another container. The events of that one change their state too. */
+  readonly #sharers: Set<string> = new Set();
   readonly #events: EventMemory = new EventMemory();
   readonly #taps: Map<string, Tap> = new Map();
   /** The restarts under way, by the id of the container. Their events look like a crash or a requested stop. */
@@ -95,6 +99,7 @@ export class DockerOwner implements Owner {
     this.#env = env;
     this.#api = new DockerApi(env);
     this.#users = new ContainerUsers(this.#api);
+    this.#namespaces = new SharedNamespaces(this.#api);
     this.#loans = new LentPolicies(this.#api, loanFile);
     this.#followers = new Followers({ owner: this, onDemand: () => this.#meetDemand() });
   }
@@ -112,6 +117,11 @@ export class DockerOwner implements Owner {
     const { container } = await this.#read(name);
     const account = container && (await this.#users.accountOf(container));
     return container && { ...declarationOf(name, container), ...(account && { account }) };
+  }
+
+  async dependantsOf(name: string): Promise<readonly string[]> {
+    const { container } = await this.#read(name);
+    return container === undefined ? [] : await this.#namespaces.sharersOf(container, await this.#summaries());
   }
 
   async output(name: string, { after, linesMax }: OutputRange): Promise<readonly OutputLine[]> {
@@ -144,6 +154,8 @@ export class DockerOwner implements Owner {
     const { state, container } = await this.#read(name);
     const refusal = refuseRestart(state, invocation);
     if (refusal !== undefined || container === undefined) return refusal!;
+    const holder = await this.#namespaces.missingHolderOf(container);
+    if (holder !== undefined) return skipped(`Docker could not start ${name} again while ${holder} does not run`);
     const obstacle = whyLeftRunning(container, this.#events.sinceStart(container));
     if (obstacle !== undefined) return await this.#leaveRunning(name, invocation, obstacle);
     const onLeftDown = (): void => this.#events.noteStop(container.Id, readAt);
@@ -224,14 +236,17 @@ export class DockerOwner implements Owner {
     const inspect = (name: string): Promise<Container | undefined> | undefined =>
       current.has(name) ? this.#api.json<Container>('GET', `/containers/${current.get(name)!.Id}/json`) : undefined;
     const containers = await Promise.all(names.map(async (name) => this.#withMemoryKill(await inspect(name))));
+    const losses = await Promise.all(containers.map((each) => each && this.#namespaces.lostBy(each)));
     await this.#explaining;
     // They are read last, so that no state is newer than the events that explain it.
     this.#events.note(await pastEvents(this.#api));
     this.#events.keepOnly(new Set(summaries.map(({ Id }) => Id)));
     return names.map((name, index) => {
-      const container = containers[index];
+      const [container, lostNamespace] = [containers[index], losses[index]];
+      if (container !== undefined && hasJoinedAnother(container)) this.#sharers.add(name);
+      else this.#sharers.delete(name);
       if (container === undefined) return { state: { name, phase: 'missing', restarts: 0 } };
-      const state = stateOf(name, container, this.#events.sinceStart(container));
+      const state = { ...stateOf(name, container, this.#events.sinceStart(container)), ...(lostNamespace && { lostNamespace }) };
       this.#tap(state, container);
       if (isFalselyUnhealthy(container)) this.#pollHealth(name);
       return { container, state: this.#restarting.has(container.Id) ? duringRestart(state) : state };
@@ -301,6 +316,8 @@ export class DockerOwner implements Owner {
         }
         // The container has lost its old name, which the event's labels do not show.
         if (events.some(({ action }) => action === 'rename')) this.#refreshAll();
+        if (events.some(({ action }) => ['start', 'die', 'destroy'].includes(action)))
+          this.#followers.refresh([...this.#sharers]);
         if (events.length > 0) this.#followers.tellListChange();
       },
       onEnd: () => {

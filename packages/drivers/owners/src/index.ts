@@ -10,6 +10,7 @@ export {
   type Owner,
   OwnerError,
   type OwnerKind,
+  type OwnerOutcome,
   type Owners,
   type ServiceDeclaration,
   type ServiceEnd,

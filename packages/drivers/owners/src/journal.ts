@@ -13,11 +13,15 @@ export interface JournalEntry {
   readonly event?: Omit<ServiceEvent, 'name'>;
   /** systemd says here that a start has failed. */
   readonly isFailedStart?: boolean;
+  /** That start has failed because of another unit. */
+  readonly lacksDependency?: boolean;
+  /** The time since the machine started, as in the properties of a unit. */
+  readonly monotonicUs: number;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const FIELDS = 'MESSAGE,MESSAGE_ID,UNIT,_PID,_SYSTEMD_UNIT,JOB_TYPE,COMMAND,EXIT_CODE,EXIT_STATUS';
+const FIELDS = 'MESSAGE,MESSAGE_ID,UNIT,_PID,_SYSTEMD_UNIT,JOB_TYPE,JOB_RESULT,COMMAND,EXIT_CODE,EXIT_STATUS';
 const FORMAT = ['--system', '--quiet', '--all', '--output=json', `--output-fields=${FIELDS}`];
 /** The journal sets `_PID` itself, so no program can pass for systemd. */
 const FROM_SYSTEMD = '_PID=1';
@@ -65,8 +69,12 @@ function parseEntry(json: string): JournalEntry | undefined {
   const at = Math.floor(Number(fields.__REALTIME_TIMESTAMP) / 1000);
   // A message with control characters, such as colours, comes as an array of bytes.
   const text = Array.isArray(message) ? Buffer.from(message).toString() : String(message ?? '');
-  const entry = { unit: String(fields[isFromOwner ? 'UNIT' : '_SYSTEMD_UNIT']), line: { at, text, isFromOwner, cursor } };
-  return isFromOwner ? { event: eventOf(fields, at), isFailedStart: fields.MESSAGE_ID === START_FAILED, ...entry } : entry;
+  const unit = String(fields[isFromOwner ? 'UNIT' : '_SYSTEMD_UNIT']);
+  const entry = { unit, line: { at, text, isFromOwner, cursor }, monotonicUs: Number(fields.__MONOTONIC_TIMESTAMP) };
+  if (!isFromOwner) return entry;
+  const isFailedStart = fields.MESSAGE_ID === START_FAILED;
+  const lacksDependency = isFailedStart && fields.JOB_RESULT === 'dependency';
+  return { ...entry, event: eventOf(fields, at), isFailedStart, lacksDependency };
 }
 
 const parseEntries = (lines: readonly string[]): readonly JournalEntry[] => lines.flatMap((line) => parseEntry(line) ?? []);

@@ -29,6 +29,8 @@ export interface ServiceEnd {
   readonly isOutOfMemory: boolean;
   /** The owner's own word or sentence, such as `timeout`, `start-limit-hit`, or why Docker could not start it. */
   readonly detail?: string;
+  /** The unit because of which systemd has stopped it, or has not started it. Nobody had asked for the stop of either. */
+  readonly dependency?: { readonly name: string; readonly hasFailed: boolean };
   /** When the owner began to start that invocation, if it has a record of it. In milliseconds since 1970. */
   readonly startedAt?: number;
 }
@@ -38,6 +40,15 @@ export interface ServiceHealth {
   readonly status: 'starting' | 'healthy' | 'unhealthy';
   /** What its last run printed. It may contain secrets. */
   readonly output: string;
+}
+
+/** A container runs in a namespace of another one, which has exited since. */
+export interface LostNamespace {
+  readonly namespace: 'network' | 'IPC' | 'PID';
+  /** The container that has created it. */
+  readonly holder: string;
+  /** True if a restart would bring it into the holder's new namespace. */
+  readonly canRejoin: boolean;
 }
 
 export interface ServiceState {
@@ -59,6 +70,7 @@ export interface ServiceState {
   readonly end?: ServiceEnd;
   /** It is present while a service with a health check runs. */
   readonly health?: ServiceHealth;
+  readonly lostNamespace?: LostNamespace;
 }
 
 export interface ListedService {
@@ -114,8 +126,6 @@ export interface ServiceDeclaration {
   readonly logFiles: readonly string[];
   /** The services of the same owner that it requires. */
   readonly requires: readonly string[];
-  /** The services that the owner restarts together with it. */
-  readonly restartsWith: readonly string[];
   /** The services that an empty shell such as `postgresql` stands for. */
   readonly instances: readonly string[];
   /** True if the owner starts it again after a failure. */
@@ -203,6 +213,8 @@ export interface Owner {
   read(name: string): Promise<ServiceState>;
   /** Returns undefined if the service is missing. Calls in one turn share the work. */
   declaration(name: string): Promise<ServiceDeclaration | undefined>;
+  /** Returns the running services that its restart would restart, stop or cut off: bound units, and containers in its namespaces. */
+  dependantsOf(name: string): Promise<readonly string[]>;
   /** Returns its output, oldest first. */
   output(name: string, range: OutputRange): Promise<readonly OutputLine[]>;
   /** Counts the owner's own restarts of it since that moment. Returns undefined if its records cannot tell. */

@@ -62,22 +62,34 @@ export const nameOf = (unit: string): string => unit.replace(/\.service$/, '');
 export const isUnitName = (name: string): boolean =>
   /^[\w:.\\-]+(@[\w:.@\\-]+)?$/.test(nameOf(name)) && unitOf(name).length < 256;
 
-/** Returns the properties of each unit. Those of an impossible name are empty. */
+/** Returns the properties of each service. Those of an impossible name are empty. */
 export async function show(
   env: Environment,
   names: readonly string[],
   properties: readonly string[],
 ): Promise<readonly Properties[]> {
   const asked = names.filter(isUnitName);
-  const text = asked.length === 0 ? '' : await askSystemd(env, ['show', `--property=${properties}`, '--', ...asked.map(unitOf)]);
-  let blocks = asked.length === 1 ? [text] : text.split('\n\n').slice(0, text === '' ? 0 : undefined);
-  // An argument of some command contains an empty line.
-  if (blocks.length !== asked.length) {
-    blocks = [];
-    for (const name of asked) blocks.push(await askSystemd(env, ['show', `--property=${properties}`, '--', unitOf(name)]));
-  }
-  const found = new Map(asked.map((name, index) => [name, parseBlock(blocks[index]!)]));
+  const units = await showUnits(env, asked.map(unitOf), properties);
+  const found = new Map(asked.map((name, index) => [name, units[index]!]));
   return names.map((name) => found.get(name) ?? new Map());
+}
+
+/** @param ids the full names of units of any type, such as `data.mount` */
+export async function showUnits(
+  env: Environment,
+  ids: readonly string[],
+  properties: readonly string[],
+): Promise<readonly Properties[]> {
+  const ask = (some: readonly string[]): Promise<string> => askSystemd(env, ['show', `--property=${properties}`, '--', ...some]);
+  if (ids.length === 0) return [];
+  const text = await ask(ids);
+  let blocks = ids.length === 1 ? [text] : text.split('\n\n');
+  // An argument of some command contains an empty line.
+  if (blocks.length !== ids.length) {
+    blocks = [];
+    for (const id of ids) blocks.push(await ask([id]));
+  }
+  return blocks.map(parseBlock);
 }
 
 export function parseBlock(block: string): Properties {

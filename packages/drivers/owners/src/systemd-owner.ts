@@ -19,6 +19,7 @@ import type {
 import { refuseRestart, refuseStart, stoppedMeanwhile } from './preconditions.js';
 import { cgroupOf } from './service-processes.js';
 import { askSystemd, type Environment, isUnitName, nameOf, type Properties, runTool, show, textOf, unitOf } from './systemctl.js';
+import { dependantsOfUnit, dependencyBehind } from './unit-bindings.js';
 import { DECLARATION_PROPERTIES, declarationOf } from './unit-declaration.js';
 import { jobsIn, phaseIn, phaseOf, STATE_PROPERTIES, stateOf } from './unit-state.js';
 
@@ -82,6 +83,10 @@ export class SystemdOwner implements Owner {
     return times.length === 0 ? undefined : times.filter((at) => at >= moment).length;
   }
 
+  async dependantsOf(name: string): Promise<readonly string[]> {
+    return isUnitName(name) ? await dependantsOfUnit(this.#env, this.#unitOf(name)) : [];
+  }
+
   async output(name: string, range: OutputRange): Promise<readonly OutputLine[]> {
     if (!isUnitName(name)) return [];
     if (!this.#units.has(name)) await this.read(name);
@@ -108,8 +113,11 @@ export class SystemdOwner implements Owner {
   }
 
   async start(name: string): Promise<OwnerOutcome> {
-    const refusal = refuseStart(await this.read(name));
+    const state = await this.read(name);
+    const refusal = refuseStart(state);
     if (refusal !== undefined) return refusal;
+    // Its start includes that of the unit which it needs, and that one may be at its start limit.
+    if (state.end?.dependency?.hasFailed) await this.#order('reset-failed', state.end.dependency.name);
     // This fails for a unit that systemd has forgotten, which has no start limit to clear either.
     await this.#order('reset-failed', name);
     return this.#order('start', name);
@@ -180,7 +188,8 @@ export class SystemdOwner implements Owner {
       // A job that has ended between the two questions was still pending in this state.
       const job = hasJob(unit) ? (jobs.get(id) ?? (phase === 'starting' || phase === 'down' ? 'start' : 'stop')) : undefined;
       const said = phase === 'down' ? await lastWordsAbout(this.#env, id).catch(() => []) : [];
-      states.push(stateOf(names[index]!, unit, job, said));
+      const dependency = await dependencyBehind(this.#env, unit, said);
+      states.push(stateOf(names[index]!, unit, job, { said, dependency }));
     }
     return states;
   }

@@ -20,7 +20,7 @@ export const DECLARATION_PROPERTIES: readonly string[] = [
     'Environment',
     'EnvironmentFiles',
   ],
-  ...['FragmentPath', 'DropInPaths', 'Requires', 'BindsTo', 'RequiredBy', 'BoundBy', 'ConsistsOf', 'Restart', 'NeedDaemonReload'],
+  ...['FragmentPath', 'DropInPaths', 'Requires', 'BindsTo', 'ConsistsOf', 'Restart', 'NeedDaemonReload'],
   ...['MemoryMax', 'TimeoutStartUSec', 'TimeoutStopUSec'],
 ];
 
@@ -106,7 +106,6 @@ export function declarationOf(name: string, unit: Properties): ServiceDeclaratio
     mounts: [],
     logFiles: [...new Set(outputs.map(([, path]) => path!))].filter(existsSync),
     requires: services('Requires', 'BindsTo'),
-    restartsWith: services('RequiredBy', 'BoundBy', 'ConsistsOf'),
     instances: isShell ? services('ConsistsOf') : [],
     isRestartedByOwner: !['no', 'on-success'].includes(textOf(unit, 'Restart')),
     hasHealthCheck: false,

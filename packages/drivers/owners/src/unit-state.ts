@@ -2,6 +2,7 @@
 import { exitOf, type JournalEntry } from './journal.js';
 import type { ServiceEnd, ServiceExit, ServicePhase, ServiceState } from './owner.js';
 import { type Properties, textOf } from './systemctl.js';
+import { DEPENDENCY_PROPERTIES } from './unit-bindings.js';
 
 const START_COMMANDS = ['ExecStartPre', 'ExecStart', 'ExecStartPost'];
 
@@ -16,6 +17,7 @@ export const STATE_PROPERTIES: readonly string[] = [
     'StateChangeTimestamp',
     'StateChangeTimestampMonotonic',
   ],
+  ...DEPENDENCY_PROPERTIES,
 ];
 
 export function phaseOf({ load, active, sub }: Readonly<Record<'load' | 'active' | 'sub', string>>): ServicePhase {
@@ -53,13 +55,24 @@ function lastStartIn(said: readonly JournalEntry[], result: string): number {
   return kinds[start - 1] === 'start' ? start - 1 : start;
 }
 
-/** @param said systemd's last lines about a unit that is down, as far as they may be read */
-function endOf(unit: Properties, said: readonly JournalEntry[]): ServiceEnd {
+/** What the journal tells about a unit that is down, as far as it may be read. */
+export interface UnitRecords {
+  /** systemd's last lines about it. */
+  readonly said: readonly JournalEntry[];
+  readonly dependency?: ServiceEnd['dependency'];
+}
+
+function endOf(unit: Properties, { said, dependency }: UnitRecords): ServiceEnd {
   const kinds = said.map(({ event }) => event?.kind);
   const result = textOf(unit, 'Result');
   const start = lastStartIn(said, result);
   const last = said.slice(Math.max(start, 0));
   const startedAt = said[start]?.line.at;
+  // How its process took the stop says nothing about the failure.
+  if (dependency !== undefined) {
+    const hasFailed = dependency.hasFailed || said.at(-1)?.lacksDependency === true;
+    return { reason: hasFailed ? 'failure' : 'exit', isOutOfMemory: false, detail: 'dependency', dependency };
+  }
   const has = (kind: string): boolean => last.some(({ event }) => event?.kind === kind);
   const exit = exitIn(unit) ?? last.findLast(({ event }) => event?.exit !== undefined)?.event?.exit;
   // At the start limit, `Result` keeps the reason of the last failure, and only the journal names the limit.
@@ -89,13 +102,13 @@ const isBetweenRuns = (unit: Properties): boolean =>
   textOf(unit, 'Result') === 'success' &&
   /^\d+(?:min|h|d|w)\b/.test(textOf(unit, 'RestartUSec'));
 
-export function stateOf(name: string, unit: Properties, job: ServiceState['job'], said: readonly JournalEntry[]): ServiceState {
+export function stateOf(name: string, unit: Properties, job: ServiceState['job'], records: UnitRecords): ServiceState {
   const phase = isBetweenRuns(unit) ? 'finished' : phaseIn(unit);
   if (phase === 'missing') return { name, phase, restarts: 0 };
   const [invocation, cgroup, pid] = [textOf(unit, 'InvocationID'), textOf(unit, 'ControlGroup'), Number(textOf(unit, 'MainPID'))];
   const [, day, time] = textOf(unit, phase === 'running' ? 'ActiveEnterTimestamp' : 'StateChangeTimestamp').split(' ');
   // systemd forgets a stopped unit that nothing refers to.
-  const since = Date.parse(`${day}T${time}Z`) || said.at(-1)?.line.at;
+  const since = Date.parse(`${day}T${time}Z`) || records.said.at(-1)?.line.at;
   return {
     name,
     phase,
@@ -105,7 +118,7 @@ export function stateOf(name: string, unit: Properties, job: ServiceState['job']
     ...(pid > 0 && { pid }),
     ...(cgroup !== '' && { cgroup }),
     ...(since !== undefined && { since }),
-    ...((phase === 'down' || phase === 'restarting') && { end: endOf(unit, said) }),
+    ...((phase === 'down' || phase === 'restarting') && { end: endOf(unit, records) }),
   };
 }
 

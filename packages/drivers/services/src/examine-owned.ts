@@ -75,7 +75,10 @@ async function examine(
   await driver.identify(subject, 0);
   const state = driver.state(invocation.process);
   const end = state === 'gone' ? await ended : undefined;
-  const symptom = state === 'stopped' ? 'its process is stopped' : (driver.signals(subject).map(describeSignal)[0] ?? known);
+  const symptom =
+    state === 'stopped'
+      ? 'its process is stopped'
+      : (driver.signals(subject).map(describeSignal)[0] ?? driver.whyImpaired(subject) ?? known);
   if (end === undefined ? symptom === undefined : end.isRequested) return {};
   const examination = await driver.examine(subject, { onset: Date.now(), ...(end && { exit: end.exit ?? {} }) });
   const lastWords = driver.lastWords(subject);

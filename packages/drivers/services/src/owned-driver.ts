@@ -9,6 +9,7 @@ import { Heartbeat, heartbeatProbe, withoutProbe } from '@reknit/linux';
 import type {
   Action,
   ActOutcome,
+  Answer,
   Boot,
   Check,
   Examination,
@@ -27,6 +28,7 @@ import type { ManagedInstance, ProcessDriverOptions, StartedContainers } from '@
 import { ProcessDriver } from '@reknit/programs';
 import type { InstanceDrift } from '@reknit/rollout';
 import { type ProcessIdentity, type ProcessState, type Timer, untilMultiple } from '@reknit/runtime';
+import { Dependants } from './dependants.js';
 import { ServiceSecrets } from './owned-secrets.js';
 import { OwnedService } from './owned-service.js';
 import { withOwnerAdvice } from './owner-advice.js';
@@ -160,18 +162,23 @@ export class OwnedDriver extends ProcessDriver {
   }
 
   override signals(subject: string): readonly Signal[] {
-    const health = this.#services.get(subject)?.health;
-    if (health?.status !== 'unhealthy') return super.signals(subject);
-    return [...super.signals(subject), ...health.signals(this.#stamp(), this.#redactorOf(subject))];
+    const ofOwner = this.#services.get(subject)?.signals((text) => this.#redactorOf(subject)(text)) ?? [];
+    return [...ofOwner, ...super.signals(subject)];
   }
 
   override checks(subject: string): ReadonlySet<Check> {
     const checks = super.checks(subject);
-    return this.#services.get(subject)?.health.status === undefined ? checks : new Set([...checks, 'probe']);
+    const { health, dependants } = this.#services.get(subject) ?? {};
+    const more: readonly Check[] = [...(health?.status ? (['probe'] as const) : []), ...(dependants?.areFollowed ? (['own'] as const) : [])];
+    return more.length === 0 ? checks : new Set([...checks, ...more]);
+  }
+
+  override async verify(subject: string, timeoutMs: Millis): Promise<Answer> {
+    return this.#services.get(subject)?.dependants.objection ?? (await super.verify(subject, timeoutMs));
   }
 
   override whyImpaired(subject: string): string | undefined {
-    return this.#services.get(subject)?.whyInDoubt ?? super.whyImpaired(subject);
+    return this.#services.get(subject)?.whyImpaired ?? super.whyImpaired(subject);
   }
 
   override whyNotStartable(subject: string, component?: ProcessComponent): string | undefined {
@@ -278,6 +285,13 @@ export class OwnedDriver extends ProcessDriver {
       managed: () => this.#managed(subject),
       listens: () => (this.traffic(subject)?.listens.length ?? 0) > 0,
       secrets: own,
+      dependants: new Dependants({
+        runtime: this.#options.runtime,
+        owner: this.owners[name.kind],
+        file: join(this.#options.directory, `${subject}.dependants.json`),
+        isDeclared: (other) =>
+          this.#services.values().some(({ service }) => service.kind === name.kind && service.name === other),
+      }),
     });
     this.#services.set(subject, service);
     this.examiner?.owned.set(subject, (view) => service.viewFrom(view));

@@ -5,7 +5,7 @@ import { type Said, say } from '@reknit/base/codes';
 import type { TailPosition } from '@reknit/diagnosis';
 import type { SubjectView } from '@reknit/examine';
 import { type Mount, readMounts } from '@reknit/linux';
-import type { ActOutcome, Order, OwnerReport, ProcessEnd } from '@reknit/model';
+import type { ActOutcome, Order, OwnerReport, ProcessEnd, Signal } from '@reknit/model';
 import {
   logFilesOf,
   type Owner,
@@ -17,6 +17,7 @@ import {
 } from '@reknit/owners';
 import type { ManagedInstance } from '@reknit/programs';
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
+import type { Dependants } from './dependants.js';
 import { HealthCheck } from './health-check.js';
 import { type Invocation, Invocations } from './invocations.js';
 import { recentLogsOf } from './known-logs.js';
@@ -25,7 +26,7 @@ import type { ServiceSecrets } from './owned-secrets.js';
 import { OwnerChanges } from './owner-changes.js';
 import { findRisk } from './restart-risk.js';
 import { asDeclaredByOwner, hasOwnNamespace, mountsWithoutProcess, networkOf, withSources } from './service-view.js';
-import { commandToLook, OWNER_NAMES, pendingMsMax, type ServiceName, standingOf } from './standing.js';
+import { bindingOf, commandToLook, OWNER_NAMES, pendingMsMax, type ServiceName, standingOf } from './standing.js';
 
 /** The last lines of a process reach the owner's log a moment after its exit. */
 const LAST_OUTPUT_MS: Millis = 200;
@@ -53,10 +54,12 @@ export interface OwnedServiceOptions {
   readonly managed: () => ManagedInstance;
   readonly listens: () => boolean;
   readonly secrets: ServiceSecrets;
+  readonly dependants: Dependants;
 }
 
 export class OwnedService {
   readonly health: HealthCheck = new HealthCheck();
+  readonly dependants: Dependants;
   /** As it was declared. */
   readonly service: ServiceName;
   /** The invocation that the engine watches, or has watched last. */
@@ -71,6 +74,8 @@ export class OwnedService {
   #followed: ServiceName;
   #state: ServiceState | undefined;
   #changedAt = 0;
+  /** The stamp at which the owner reported its present state. */
+  #reportedAt = 0;
   #declaration: ServiceDeclaration | undefined;
   #silence: { readonly error: string; readonly since: number } | undefined;
   #main: ProcessIdentity | undefined;
@@ -92,6 +97,7 @@ export class OwnedService {
     const { runtime, service } = options;
     this.#options = options;
     this.service = service;
+    this.dependants = options.dependants;
     this.#followed = service;
     this.#output = new OutputCopy(options.logFile, (text) => options.secrets.noteOutput(text));
     this.#invocations = new Invocations({
@@ -138,8 +144,22 @@ export class OwnedService {
     return this.service.kind === 'unit' && end !== undefined && since > this.#heardUntil;
   }
 
-  get whyInDoubt(): string | undefined {
-    return this.#isSilent ? this.#standing().reason.text : undefined;
+  /** What is wrong although it runs, and what its own restart would not cure. */
+  get whyImpaired(): string | undefined {
+    if (this.#isSilent) return this.#standing().reason.text;
+    const lost = this.#state?.lostNamespace;
+    if (lost === undefined || lost.canRejoin) return this.dependants.objection?.detail;
+    return say('owner.cut-off', { namespace: lost.namespace, name: lost.holder }).text;
+  }
+
+  /** The failures that its owner knows of while it runs. They count like failing probes. */
+  signals(redact: (text: string) => string): readonly Signal[] {
+    const [at, lost] = [this.#options.stamp(), this.#state?.lostNamespace];
+    const ofCheck = this.health.signals(at, redact);
+    if (lost?.canRejoin !== true) return ofCheck;
+    const { text: detail } = say('owner.holder-restarted', { name: lost.holder });
+    const failure = { outcome: 'bad', failuresInARow: 1, since: this.#reportedAt, failing: true } as const;
+    return [{ kind: 'probe', name: `its ${lost.namespace} namespace`, at, detail, tookMs: 0, ...failure }, ...ofCheck];
   }
 
   /** Only the last caller is told. */
@@ -170,6 +190,7 @@ export class OwnedService {
   /** Reads what the owner does not tell: whether its process is stopped, and what its log files have gained. */
   look(files: 'read' | 'skip'): void {
     const { living } = this.#invocations;
+    this.dependants.review();
     if (living === undefined) return;
     this.lookAtProcess();
     if (this.#isSilent && this.#main !== undefined && this.#options.runtime.processes.state(this.#main) === 'gone') {
@@ -192,21 +213,27 @@ export class OwnedService {
     if (living === undefined) return;
     this.#options.secrets.readProcesses();
     await this.#output.readFiles(this.#now);
-    if (this.#options.managed().component.policy.mode !== 'observe' || this.#risk !== undefined) await this.#findRisk(living);
+    if (this.#options.managed().component.policy.mode === 'observe' && this.#risk === undefined) return;
+    // An owner that gives no answer is asked again before the restart.
+    await this.#findRisk(living, await this.#options.owner.dependantsOf(this.#followed.name).catch(() => []));
   }
 
   async restart({ process, isSilent = false }: Order): Promise<ActOutcome> {
     const { owner } = this.#options;
-    const { living } = this;
+    const { living, dependants } = this;
     if (process !== undefined && (living?.process.pid !== process.pid || living.process.startTime !== process.startTime))
       return { kind: 'busy', detail: 'it has been stopped or restarted meanwhile' };
     try {
-      // The engine has weighed a known risk. One that is found only now makes it ask again.
-      const newRisk = living !== undefined && !isSilent && this.#risk === undefined ? await this.#findRisk(living) : undefined;
-      if (newRisk !== undefined) return { kind: 'busy', detail: newRisk.text };
       const { name } = this.#followed;
+      const affected = process === undefined ? [] : await owner.dependantsOf(name);
+      // The engine has weighed a known risk. One that is found only now makes it ask again.
+      const newRisk =
+        living !== undefined && !isSilent && this.#risk === undefined ? await this.#findRisk(living, affected) : undefined;
+      if (newRisk !== undefined) return { kind: 'busy', detail: newRisk.text };
       this.#isRestarting = true;
-      const outcome = await (process === undefined ? owner.start(name) : owner.restart(name, living!.id));
+      const outcome = await dependants.around(affected, () =>
+        process === undefined ? owner.start(name) : owner.restart(name, living!.id),
+      );
       // The engine must know what has become of it before it hears the outcome.
       await this.#receive(await owner.read(name));
       if (outcome.kind === 'done') return { kind: 'done', detail: `${OWNER_NAMES[owner.kind]} has restarted it` };
@@ -231,6 +258,7 @@ export class OwnedService {
       owned: {
         network: isApart ? networkOf(this.#followed, declaration, pid) : undefined,
         account: declaration?.account,
+        binding: this.#state && bindingOf(this.#followed, this.#state),
         hasRunUnseen: this.#hasRunUnseen,
         mounts: () => this.#readMounts(pid),
         changes: this.#changes.recent,
@@ -242,6 +270,7 @@ export class OwnedService {
   end(): void {
     this.#hasEnded = true;
     this.#unfollow?.();
+    this.dependants.end();
     this.#invocations.end({ isRequested: true });
     this.#changed();
   }
@@ -331,6 +360,7 @@ export class OwnedService {
       if (state.end !== undefined && state.invocation !== this.#invocations.living?.id) await this.#copyTraces(state);
       if (state.phase !== before?.phase || state.invocation !== before.invocation) this.#changedAt = this.#now;
       this.#state = state;
+      this.#reportedAt = this.#options.stamp();
       this.#silence = undefined;
       this.#main = this.#mainOf(state);
       this.#noteInvocation(state);
@@ -399,13 +429,13 @@ export class OwnedService {
     if (this.#output.hasFiles) void this.#output.readFiles(isFirstSight ? 0 : this.#now);
   }
 
-  async #findRisk({ since }: Invocation): Promise<Said | undefined> {
+  async #findRisk({ since }: Invocation, dependants: readonly string[]): Promise<Said | undefined> {
     await this.#readDeclaration();
     const { config, hooks } = this.#options.managed().component;
     const declaration = this.#declaration;
     // systemd gives its times in whole seconds.
     const question = { ...this.#followed, config, since: since + 1000, hasCheck: hooks?.check !== undefined };
-    this.#risk = declaration && (await findRisk({ ...question, declaration }));
+    this.#risk = declaration && (await findRisk({ ...question, declaration, dependants }));
     return this.#risk;
   }
 

@@ -13,6 +13,8 @@ const SETTINGS_DIRECTORY = /^\/etc\/.|\/(?:conf|config|conf\.d)$/;
 
 export interface RiskQuestion extends ServiceName {
   readonly declaration: ServiceDeclaration;
+  /** The running services that depend on its process. */
+  readonly dependants: readonly string[];
   /** The files that `config:` names. */
   readonly config: readonly string[];
   /** The start of its invocation, in milliseconds since 1970. */
@@ -34,9 +36,12 @@ function settingsOf({ kind, name }: ServiceName, { files, command, mounts }: Ser
 }
 
 export async function findRisk(question: RiskQuestion): Promise<Message | undefined> {
-  const { kind, name, declaration, config, since, hasCheck } = question;
-  if (declaration.restartsWith.length > 0)
-    return say('owner.restarts-others', { owner: OWNER_NAMES[kind], names: declaration.restartsWith.join(', ') });
+  const { kind, name, declaration, dependants, config, since, hasCheck } = question;
+  const names = dependants.join(', ');
+  if (dependants.length > 0)
+    return kind === 'unit'
+      ? say('owner.restarts-others', { owner: OWNER_NAMES[kind], names })
+      : say('owner.cuts-off-others', { names });
   if (hasCheck) return undefined;
   const path = declaration.hasUnloadedEdits
     ? (declaration.files[0] ?? name)

@@ -1,6 +1,7 @@
 // Says in the engine's terms where a service stands with its owner.
 import { type Millis, shellWord } from '@reknit/base';
 import { type Message, say } from '@reknit/base/codes';
+import type { CauseFacts } from '@reknit/diagnosis/causes';
 import type { ProcessComponent } from '@reknit/kinds';
 import { type OwnerReport, type OwnerState, sayExit } from '@reknit/model';
 import type { OwnerKind, ServiceDeclaration, ServiceState } from '@reknit/owners';
@@ -34,6 +35,23 @@ const nameAtDocker = (name: string, { invocation = '' }: ServiceState): string =
 export function commandForOutput({ kind, name }: ServiceName, state: ServiceState): string {
   if (kind === 'unit') return `journalctl -e -u ${shellWord(name)}`;
   return `docker ${state.end?.detail === undefined ? 'logs --tail 50' : 'inspect'} ${nameAtDocker(name, state)}`;
+}
+
+export const commandToRestart = ({ kind, name }: ServiceName, state: ServiceState): string =>
+  kind === 'unit' ? `systemctl restart ${shellWord(name)}` : `docker restart ${nameAtDocker(name, state)}`;
+
+/** Returns the other service because of which it is down or cut off. */
+export function bindingOf(service: ServiceName, state: ServiceState): CauseFacts['binding'] {
+  const { dependency } = state.end ?? {};
+  if (dependency !== undefined) {
+    const { name, hasFailed } = dependency;
+    return { kind: hasFailed ? 'unit-failed' : 'unit-ended', name, command: commandForOutput({ ...service, name }, state) };
+  }
+  if (state.lostNamespace === undefined) return undefined;
+  const { namespace, holder: name, canRejoin } = state.lostNamespace;
+  return canRejoin
+    ? { kind: 'namespace-replaced', name, namespace, command: commandToRestart(service, state) }
+    : { kind: 'namespace-gone', name, namespace, command: commandToLook(service) };
 }
 
 function nextCommand(service: ServiceName, state: ServiceState, standing: OwnerState): string {
@@ -71,6 +89,7 @@ function judge({ kind, name }: ServiceName, state: ServiceState, invocations: In
   if (end?.reason === 'request') return ['stopped', say('owner.stopped', { owner })];
   if (end?.reason === 'unknown') return ['stopped', say('owner.not-running', { owner })];
   if (end === undefined || !invocations.isFailure(end, phase)) return ['finished', say('owner.finished')];
+  if (end.dependency !== undefined) return ['failed', say('owner.needs-unit', { owner, name: end.dependency.name })];
   const status = invocations.exitOf(end.exit, end.isOutOfMemory);
   const isPlain = end.detail === undefined || ['exit-code', 'signal', 'oom-kill'].includes(end.detail);
   // The unit counts as failed if its own stop command then finds nothing to stop, as that of PostgreSQL does.

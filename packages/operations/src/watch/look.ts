@@ -48,7 +48,13 @@ async function describeLoop(owner: Owner, state: ServiceState): Promise<string |
 function isSuspect(state: ServiceState, { processes }: Runtime): boolean {
   const main = state.pid === undefined ? undefined : processes.identify(state.pid);
   const isFrozen = main !== undefined && processes.state(main) === 'stopped';
-  return state.phase !== 'running' || state.health?.status === 'unhealthy' || isFrozen || mayBeLooping(state);
+  return (
+    state.phase !== 'running' ||
+    state.health?.status === 'unhealthy' ||
+    state.lostNamespace !== undefined ||
+    isFrozen ||
+    mayBeLooping(state)
+  );
 }
 
 /** Describes a service as an agent would know it. One look has no incident, so it names a failure itself. */

@@ -241,6 +241,16 @@ export interface WaitingFacts {
   readonly isUnmeasured?: boolean;
 }
 
+/** What systemd or Docker has on record about another service, without which this one cannot work. */
+export interface BindingFacts {
+  readonly kind: 'unit-failed' | 'unit-ended' | 'namespace-gone' | 'namespace-replaced';
+  /** The other service, as its owner calls it. */
+  readonly name: string;
+  readonly namespace?: string;
+  /** The command that tells more about the other service, or that restarts this one in the new namespace. */
+  readonly command: string;
+}
+
 export interface CauseFacts {
   readonly subject: string;
   readonly at: number;
@@ -249,6 +259,7 @@ export interface CauseFacts {
   /** What happened after this moment may belong to the failure. */
   readonly since: number;
   readonly exit?: ExitStatus | undefined;
+  readonly binding?: BindingFacts | undefined;
   /** It exited with code 0, and left processes behind. */
   readonly hasDaemonised?: boolean;
   /** It exited with code 0, but its output ends with a stack trace or a fatal error. */
