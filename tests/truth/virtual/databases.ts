@@ -6,7 +6,7 @@ import { historyOf } from '@reknit/failover';
 import type { AgentPlatform } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
-import type { ProcessDriver } from '@reknit/programs';
+import type { ComponentDriver } from '@reknit/programs';
 import type { Clock } from '@reknit/runtime';
 import type { World } from '@reknit/runtime/simulated';
 import { type AllowedLoss, Clients } from '../../../packages/simulator/src/failover/clients.js';
@@ -55,7 +55,7 @@ export class Databases {
   }
 
   /** The drivers for one process of an agent. */
-  open(clock: Clock, host: Host, processes: () => ProcessDriver): ReturnType<AgentPlatform['openDatabases']> {
+  open(clock: Clock, host: Host, processes: () => ComponentDriver): ReturnType<AgentPlatform['openDatabases']> {
     const caller: Caller = { name: 'agent', deliver: (action) => clock.soon(action), onEffect: () => undefined };
     const site = { world: this.#world, clients: this.#clients, hosts: this.#instances };
     const drivers = this.#instances.map((instance) =>

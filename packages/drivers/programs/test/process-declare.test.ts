@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
 import { readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { createInstruments, ProcessDriver } from '@reknit/programs';
+import { componentDriverOf, createInstruments, ProcessDriver } from '@reknit/programs';
 import { frontComponentsOf } from '@reknit/proxy';
 import { describe, expect, it } from 'vitest';
 import { ready } from './support/driver-bench.js';
@@ -75,7 +75,7 @@ describe('the process driver, given a new declaration,', () => {
     const { process } = await startUntilReady(driver, 'web-2');
     driver.declare([one]);
     const options = { runtime, components: [one], directory: `${scratch}/agent`, instruments: createInstruments() };
-    const next = new ProcessDriver({ ...options, surplus: ['web-2', 'web-3'] });
+    const next = componentDriverOf(new ProcessDriver({ ...options, surplus: ['web-2', 'web-3'] }));
     drivers.push(next);
     for (const each of [driver, next]) {
       expect(each.subjects).toEqual(['web-1', 'web-2']);

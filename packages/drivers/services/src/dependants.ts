@@ -2,8 +2,8 @@
 // be declared. A file carries the list over to the next agent.
 import { attempt, type Millis } from '@reknit/base';
 import { type Message, say } from '@reknit/base/codes';
-import type { Answer } from '@reknit/model';
 import { keep, readStateFile } from '@reknit/linux';
+import type { Answer } from '@reknit/model';
 import type { Owner, OwnerOutcome, ServiceState } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
 import * as v from 'valibot';

@@ -7,7 +7,7 @@ import { subjectsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
 import { describeSignal, type Examination, type OwnerReport, type ProcessEnd } from '@reknit/model';
 import type { Owners } from '@reknit/owners';
-import { createInstruments } from '@reknit/programs';
+import { createInstruments, Instances } from '@reknit/programs';
 import type { Runtime } from '@reknit/runtime';
 import { OwnedDriver } from './owned-driver.js';
 
@@ -37,7 +37,8 @@ export async function examineOwned(
   { runtime, owners, symptoms }: ExamineOptions,
 ): Promise<readonly OwnedFinding[]> {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-'));
-  const driver = new OwnedDriver({ runtime, owners, components, directory, instruments: createInstruments() });
+  const instances = new Instances({ runtime, components, directory, instruments: createInstruments() });
+  const driver = new OwnedDriver(instances, owners);
   const subjects = components.map((each) => subjectsOf(each)[0]!);
   try {
     const reports = await Promise.all(subjects.map((subject) => firstReport(driver, subject)));
@@ -47,33 +48,34 @@ export async function examineOwned(
       subjects.map(async (subject, at) => ({
         component: components[at]!.name,
         report: reports[at]!,
-        ...(await examine(driver, subject, reports[at]!, ends[at], symptoms?.get(components[at]!.name))),
+        ...(await examine({ driver, instances }, subject, reports[at]!, ends[at], symptoms?.get(components[at]!.name))),
       })),
     );
   } finally {
     driver.end();
+    instances.end();
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
 async function firstReport(driver: OwnedDriver, subject: string): Promise<OwnerReport> {
   await driver.awaitOwner(subject, 0, FIRST_REPORT_MS);
-  return driver.ownerReport(subject)!;
+  return driver.ownerReport(subject);
 }
 
 const watch = (driver: OwnedDriver, subject: string, { invocation }: OwnerReport): Promise<ProcessEnd> | undefined =>
   invocation && new Promise((resolve) => driver.watch(subject, invocation.process, resolve));
 
 async function examine(
-  driver: OwnedDriver,
+  { driver, instances }: { readonly driver: OwnedDriver; readonly instances: Instances },
   subject: string,
   { invocation }: OwnerReport,
   ended: Promise<ProcessEnd> | undefined,
   known: string | undefined,
 ): Promise<Pick<OwnedFinding, 'symptom' | 'examination' | 'lastWords'>> {
   if (invocation === undefined) return {};
-  await driver.identify(subject, 0);
-  const state = driver.state(invocation.process);
+  await driver.identify(subject);
+  const state = driver.stateOf(invocation.process);
   const end = state === 'gone' ? await ended : undefined;
   const symptom =
     state === 'stopped'
@@ -81,6 +83,6 @@ async function examine(
       : (driver.signals(subject).map(describeSignal)[0] ?? driver.whyImpaired(subject) ?? known);
   if (end === undefined ? symptom === undefined : end.isRequested) return {};
   const examination = await driver.examine(subject, { onset: Date.now(), ...(end && { exit: end.exit ?? {} }) });
-  const lastWords = driver.lastWords(subject);
+  const lastWords = instances.lastWords(subject);
   return { ...(symptom && { symptom }), ...(examination && { examination }), ...(lastWords && { lastWords }) };
 }

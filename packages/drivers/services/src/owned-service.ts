@@ -64,14 +64,14 @@ export class OwnedService {
   readonly service: ServiceName;
   /** The invocation that the engine watches, or has watched last. */
   watched: Invocation | undefined;
-  /** What the kernel said of its main process at the last look. */
-  processState: ProcessState = 'running';
   readonly #options: OwnedServiceOptions;
   readonly #invocations: Invocations;
   readonly #output: OutputCopy;
   readonly #changes: OwnerChanges = new OwnerChanges();
   /** It differs from the declared one if that is only a shell around one instance. */
   #followed: ServiceName;
+  /** What the kernel said of its main process at the last look. */
+  #processState: ProcessState = 'running';
   #state: ServiceState | undefined;
   #changedAt = 0;
   /** The stamp at which the owner reported its present state. */
@@ -122,6 +122,11 @@ export class OwnedService {
   /** Its invocation, if that is the one that the engine watches and it has not ended. */
   get living(): Invocation | undefined {
     return this.watched?.end === undefined ? this.watched : undefined;
+  }
+
+  /** The state of the invocation that the engine watches. */
+  get processState(): ProcessState {
+    return this.living === undefined ? 'gone' : this.#processState;
   }
 
   get main(): ProcessIdentity | undefined {
@@ -178,7 +183,7 @@ export class OwnedService {
     this.watched = watched;
     this.#onEnd = onEnd;
     this.#risk = undefined;
-    this.processState = 'running';
+    this.#processState = 'running';
     this.#tellEnd();
     return this.#output.positionAfter(this.#outputBegin(watched));
   }
@@ -204,7 +209,7 @@ export class OwnedService {
   /** Only the owner says that an invocation has ended, because another main process may have taken over. */
   lookAtProcess(): void {
     const state = this.main === undefined ? 'running' : this.#options.runtime.processes.state(this.main);
-    this.processState = state === 'gone' ? 'running' : state;
+    this.#processState = state === 'gone' ? 'running' : state;
   }
 
   /** Brings the copy of its output and the risk of a restart up to date. */

@@ -9,7 +9,7 @@ import type { Engine } from '@reknit/engine';
 import { combineDrivers, type ProcessComponent } from '@reknit/kinds';
 import { createNodeDriver } from '@reknit/members';
 import type { Driver, FencingWatchdog } from '@reknit/model';
-import { createProcessPlatform, ownerMark } from '@reknit/programs';
+import { type ComponentDriver, componentDriverOf, createProcessPlatform, ownerMark, ProcessDriver } from '@reknit/programs';
 import { LOAN_FILE } from '@reknit/programs/containers';
 import { OwnedDriver } from '@reknit/services';
 import { lastResortOf } from '@reknit/store';
@@ -31,7 +31,9 @@ import { RosterKeeper } from './roster/roster-keeper.js';
 export interface AgentDriver extends Peers {
   readonly driver: Driver;
   /** The part of `driver` that runs components. */
-  readonly processDriver: () => OwnedDriver;
+  readonly processDriver: () => ComponentDriver;
+  /** The part of that which runs units and containers. */
+  readonly ownedDriver: () => OwnedDriver;
   /** The sharded keyspaces that this host's members know. */
   readonly keyspaces: () => readonly string[];
   /** This is undefined if the agent is the only one. */
@@ -50,6 +52,13 @@ export interface AgentDriver extends Peers {
   /** Stops watching the components. They keep running. */
   /** Resolves once nothing is left to undo. */
   end(): Promise<void>;
+}
+
+interface ComponentDrivers {
+  readonly programs: ProcessDriver;
+  readonly owned: OwnedDriver;
+  readonly both: ComponentDriver;
+  readonly detectors: Detectors;
 }
 
 type DriverPlatform = Omit<AgentPlatform, 'openDatabases' | 'launchBackup' | 'channelOf'>;
@@ -87,34 +96,32 @@ export async function createAgentDriver(
       : [createNodeDriver({ runtime, nodes, secret, otherUrls: otherUrlsOf(config), lastResort, otherClocks, platform })];
   const directory = componentsDirectory(dataDir);
   const drivers: Driver[] = [...nodeDrivers];
-  let programs: { readonly driver: OwnedDriver; readonly detectors: Detectors } | undefined;
+  let opened: ComponentDrivers | undefined;
   const fencingWatchdog = createFencingWatchdog({
     runtime,
     directory,
     markOf: (subject) => ownerMark(subject, directory),
-    leaderOf: (subject) => programs?.driver.leaderOf(subject),
-    containersOf: (subject) => programs?.driver.containers?.fenced(subject) ?? [],
+    leaderOf: (subject) => opened?.programs.leaderOf(subject),
+    containersOf: (subject) => opened?.programs.containers?.fenced(subject) ?? [],
   });
-  // The driver is created with the first component, so that no timer runs without one.
-  const processDriver = (): OwnedDriver => {
-    if (programs === undefined) {
-      const detectors = new Detectors({ runtime, instruments });
-      const options = { runtime, components, surplus, directory, instruments, detectors };
-      programs = {
-        detectors,
-        driver: new OwnedDriver({ ...options, platform: processes ?? createProcessPlatform(runtime.processes, inherit) }),
-      };
-      drivers.push(programs.driver);
-      programs.driver.containers?.listen({
-        onChange: () => fencingWatchdog.refresh?.(),
-        onNotice: (notice) => engine()?.notify(notice),
-      });
-    }
-    return programs.driver;
+  // The drivers are created with the first component, so that no timer runs without one.
+  const open = (): ComponentDrivers => {
+    if (opened !== undefined) return opened;
+    const detectors = new Detectors({ runtime, instruments });
+    const options = { runtime, components, surplus, directory, instruments, detectors };
+    const programs = new ProcessDriver({ ...options, platform: processes ?? createProcessPlatform(runtime.processes, inherit) });
+    const owned = new OwnedDriver(programs.instances);
+    opened = { detectors, programs, owned, both: componentDriverOf(programs, owned) };
+    drivers.push(opened.both);
+    programs.containers?.listen({
+      onChange: () => fencingWatchdog.refresh?.(),
+      onNotice: (notice) => engine()?.notify(notice),
+    });
+    return opened;
   };
   const surplus = leavingSubjects(config.rollout);
   // The driver also gives back the restart policies that a killed agent has lent.
-  if (components.length + surplus.length > 0 || runtime.disk.exists(join(directory, LOAN_FILE))) processDriver();
+  if (components.length + surplus.length > 0 || runtime.disk.exists(join(directory, LOAN_FILE))) open();
   const own = combineDrivers(() => drivers);
   const commands = commandServer({
     ...target,
@@ -154,7 +161,8 @@ export async function createAgentDriver(
   };
   return {
     driver: gossip === undefined ? own : combineDrivers([own], gossip),
-    processDriver,
+    processDriver: () => open().both,
+    ownedDriver: () => open().owned,
     keyspaces: () => nodeDrivers[0]?.keyspaces() ?? [],
     gossip,
     roster,
@@ -169,9 +177,9 @@ export async function createAgentDriver(
     fencingWatchdog,
     end: async () => {
       gossip?.stop();
-      programs?.driver.end();
-      programs?.detectors.end();
-      await programs?.driver.whenEnded();
+      opened?.both.end();
+      opened?.detectors.end();
+      await opened?.owned.whenEnded();
     },
   };
 }

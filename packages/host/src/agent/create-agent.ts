@@ -77,7 +77,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   platform.guards?.declare(components);
   const channels = new AgentChannels(runtime, config.pages ?? [], {
     ...platform,
-    channelOf: (spec) => quotingOnlyIfSafe(platform.channelOf(spec), () => components, processDriver),
+    channelOf: (spec) => quotingOnlyIfSafe(platform.channelOf(spec), () => components, drivers.ownedDriver),
   });
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const ownPasswords = new OwnPasswords({ components: () => components, passwordsOf: replication.passwordsOf });
@@ -170,7 +170,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     dispatch,
     specification,
     backup: () => backup.report(),
-    owners: () => processDriver().owners,
+    owners: () => drivers.ownedDriver().owners,
   });
   const { metricsUrl, dashboard } = services ?? {};
   const found = metricsUrl === undefined ? {} : { metricsUrl };

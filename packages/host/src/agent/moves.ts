@@ -1,7 +1,7 @@
 // Gives the engine's planned moves what only the agent knows: the declaration's `rollout:`, and the addresses of the hosts.
 import { isLoopback, subjectsOf } from '@reknit/config';
 import type { MoveOptions } from '@reknit/fleet';
-import type { ProcessDriver } from '@reknit/programs';
+import type { ComponentDriver } from '@reknit/programs';
 import { isChanging, pauseOf } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import type { Specification } from './desired/specification.js';
@@ -14,7 +14,7 @@ function neighboursIn({ gossip }: AgentConfig): readonly string[] {
   return hosts.filter(({ machine }) => machine === own?.machine).map(({ name }) => name);
 }
 
-export function moveOptionsOf(config: AgentConfig, specification: Specification, driver: () => ProcessDriver): MoveOptions {
+export function moveOptionsOf(config: AgentConfig, specification: Specification, driver: () => ComponentDriver): MoveOptions {
   const componentOf = (subject: string) =>
     specification.declaration.components.find((each) => subjectsOf(each).includes(subject));
   return {

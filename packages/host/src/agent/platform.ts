@@ -9,7 +9,7 @@ import type { Inherit } from '@reknit/launch';
 import type { NodePlatform } from '@reknit/members';
 import type { Driver, FencingWatchdog, StoreClient } from '@reknit/model';
 import type { Owners } from '@reknit/owners';
-import type { ProcessDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/programs';
+import type { ComponentDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/programs';
 import type { KillSwitchReader } from '@reknit/repair';
 import type { Runtime } from '@reknit/runtime';
 import type { AgentTls } from './agent-tls.js';
@@ -47,7 +47,7 @@ export interface AgentPlatform {
   readonly createFencingWatchdog: (options: FencingWatchdogOptions) => FencingWatchdog;
   /** Without it the fencing watchdog counts as proven. */
   readonly guards?: AgentGuards;
-  readonly openDatabases: (processes: () => ProcessDriver) => DatabaseDrivers;
+  readonly openDatabases: (processes: () => ComponentDriver) => DatabaseDrivers;
   readonly launchBackup: Launch;
   readonly channelOf: (spec: ChannelSpec) => PageChannel;
   /** The default calls the real URL. */

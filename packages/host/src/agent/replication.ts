@@ -5,7 +5,7 @@ import { attempt, messageOf, readJson } from '@reknit/base';
 import type { ReplicationOptions } from '@reknit/engine';
 import type { RoleMemory } from '@reknit/failover';
 import type { FencingWatchdog } from '@reknit/model';
-import { ownerMark, type ProcessDriver } from '@reknit/programs';
+import { type ComponentDriver, ownerMark } from '@reknit/programs';
 import * as v from 'valibot';
 import { BACKUP_MEMORY, VOLUME, WATERMARK } from '../generated/reports.js';
 import type { AgentPlatform, DatabaseDrivers } from './platform.js';
@@ -34,7 +34,7 @@ export const rememberedRoles = (directory: string): readonly string[] =>
 export function openReplication(
   { runtime, openDatabases, createFencingWatchdog, guards }: AgentPlatform,
   directory: string,
-  processes: () => ProcessDriver,
+  processes: () => ComponentDriver,
 ): ReplicationOptions & DatabaseDrivers {
   const drivers = openDatabases(processes);
   const watchdogs = new Map<string, FencingWatchdog>();

@@ -45,12 +45,19 @@ type Method = Exclude<keyof CompleteDriver, 'subjects'>;
 const CORE_METHODS = ['endpoint', 'state', 'start', 'watch', 'identify', 'probe', 'fence', 'stop'] as const;
 const METHODS: readonly Method[] = [...CORE_METHODS, ...(Object.keys(DEFAULTS) as (keyof DriverAbilities)[])];
 
-/** Returns methods that each call the driver that `choose` picks for their first argument, or the default if it lacks them. */
-export function routeDriver(choose: (subject: string) => Driver): Pick<CompleteDriver, Method> {
+/**
+ * Returns methods that each call the driver that `choose` picks for their first argument.
+ * @param shared has the methods that this driver lacks. Where both lack an ability, its default answers.
+ */
+export function routeDriver(
+  choose: (subject: string) => Partial<Driver>,
+  shared: Partial<Driver> = {},
+): Pick<CompleteDriver, Method> {
   const route =
     (method: Method) =>
     (...args: [string, ...unknown[]]): unknown => {
-      const driver = choose(args[0]);
+      const chosen = choose(args[0]);
+      const driver = chosen[method] === undefined ? shared : chosen;
       return Reflect.apply(driver[method] ?? DEFAULTS[method as keyof DriverAbilities], driver, args);
     };
   return Object.fromEntries(METHODS.map((method) => [method, route(method)])) as unknown as CompleteDriver;

@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS } from '@reknit/config';
 import type { Instruments, ProbeSpec } from '@reknit/diagnosis';
 import type { ProcessComponent } from '@reknit/kinds';
-import { ProcessDriver } from '@reknit/programs';
+import { type ComponentDriver, componentDriverOf, ProcessDriver } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { Machine, World } from '@reknit/runtime/simulated';
 
@@ -92,7 +92,7 @@ export class Programs {
     return new Map(this.living.filter(({ isReady }) => isReady).map(({ subject, version }) => [subject, version]));
   }
 
-  driver(runtime: Runtime, components: readonly ProcessComponent[], surplus: readonly string[]): ProcessDriver {
+  driver(runtime: Runtime, components: readonly ProcessComponent[], surplus: readonly string[]): ComponentDriver {
     const own = runtime.processes;
     const processes: Runtime['processes'] = {
       self: own.self,
@@ -121,26 +121,29 @@ export class Programs {
       tail: () => ({ read: () => ({ lines: [], skippedBytes: 0, position: undefined }), close: () => undefined }),
       room: async () => undefined,
     };
-    return new ProcessDriver({
-      runtime: { ...runtime, processes },
-      components,
-      surplus,
-      instruments,
-      directory: '/components',
-      platform: {
-        groups: {
-          isAlive: ({ leader }) => own.state(leader) !== 'gone',
-          signal: ({ leader }, signal) => own.signal(leader, signal === 'SIGKILL' || signal === 'SIGCONT' ? signal : 'SIGTERM'),
-          marked: (name) => new Map(this.living.map(({ env, process: { pid } }) => [env[name] ?? '', [{ pid, group: pid }]])),
-          variableOf: (pid, name) => this.living.find(({ process }) => process.pid === pid)?.env[name],
+    return componentDriverOf(
+      new ProcessDriver({
+        runtime: { ...runtime, processes },
+        components,
+        surplus,
+        instruments,
+        directory: '/components',
+        platform: {
+          groups: {
+            isAlive: ({ leader }) => own.state(leader) !== 'gone',
+            signal: ({ leader }, signal) => own.signal(leader, signal === 'SIGKILL' || signal === 'SIGCONT' ? signal : 'SIGTERM'),
+            marked: (name) => new Map(this.living.map(({ env, process: { pid } }) => [env[name] ?? '', [{ pid, group: pid }]])),
+            variableOf: (pid, name) => this.living.find(({ process }) => process.pid === pid)?.env[name],
+          },
+          startObstacle: ({ subject, args }) =>
+            faultOf(subject, args[1] ?? '') === 'missing' ? 'there is no program' : undefined,
+          modifiedAt: () => 0,
+          endOf: () => undefined,
+          rotate: () => undefined,
+          readEffort: () => undefined,
+          lookAt: () => [],
         },
-        startObstacle: ({ subject, args }) => (faultOf(subject, args[1] ?? '') === 'missing' ? 'there is no program' : undefined),
-        modifiedAt: () => 0,
-        endOf: () => undefined,
-        rotate: () => undefined,
-        readEffort: () => undefined,
-        lookAt: () => [],
-      },
-    });
+      }),
+    );
   }
 }

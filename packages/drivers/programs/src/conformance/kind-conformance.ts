@@ -11,6 +11,7 @@ import { completeDriver } from '@reknit/model';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { askProbe } from '../probes/ask-probe.js';
 import { createInstruments } from '../probes/instruments.js';
+import { componentDriverOf } from '../process/component-driver.js';
 import { ProcessDriver } from '../process/process-driver.js';
 import { type Checks, type ConformanceBench, type DefineCheck, defineChecks, ORDER, type Trial } from './conformance.js';
 
@@ -66,7 +67,9 @@ function checksOf(component: ProcessComponent): Checks {
 function benchOf(component: ProcessComponent, runtime: Runtime): ConformanceBench {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-conformance-'));
   const subject = `${component.name}-1`;
-  const own = new ProcessDriver({ runtime, components: [component], directory, instruments: createInstruments() });
+  const own = componentDriverOf(
+    new ProcessDriver({ runtime, components: [component], directory, instruments: createInstruments() }),
+  );
   const started: ProcessIdentity[] = [];
   const driver = completeDriver(own);
   driver.start = (...words) => {

@@ -15,7 +15,7 @@ import type { BackedUpDriver } from '@reknit/failover';
 import type { ProcessInstance } from '@reknit/launch';
 import { type Launch, prepareLaunch } from '@reknit/launch';
 import type { Call } from '@reknit/model';
-import type { ProcessDriver } from '../process/process-driver.js';
+import type { ComponentDriver } from '../process/component-driver.js';
 import { KINDS } from './built-in.js';
 
 const RELOAD_MS: Millis = 60_000;
@@ -39,11 +39,11 @@ interface Opened {
 }
 
 export class ReplicationDrivers {
-  readonly #processes: () => ProcessDriver;
+  readonly #processes: () => ComponentDriver;
   readonly #open: Map<string, Opened> = new Map();
   readonly #encryption: PeerEncryption | undefined;
 
-  constructor(processes: () => ProcessDriver, encryption?: PeerEncryption) {
+  constructor(processes: () => ComponentDriver, encryption?: PeerEncryption) {
     this.#processes = processes;
     this.#encryption = encryption;
   }

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessComponent } from '@reknit/kinds';
 import { createNodeDriver } from '@reknit/members';
 import type { Driver } from '@reknit/model';
-import type { ProcessDriver } from '@reknit/programs';
+import type { ComponentDriver } from '@reknit/programs';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { describe, expect, it } from 'vitest';
@@ -65,7 +65,7 @@ async function processBench(): Promise<ConformanceBench> {
     detect: [{ kind: 'probe', probe, everyMs: 20, timeoutMs: 1000, failures: 3 }],
     verify: { probes: [{ probe, timeoutMs: 1000 }] },
   };
-  const drivers: ProcessDriver[] = [];
+  const drivers: ComponentDriver[] = [];
   const successor = (): Driver => {
     const driver = processDriver(runtime, component, `${scratch}/agent`);
     drivers.push(driver);

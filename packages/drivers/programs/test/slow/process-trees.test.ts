@@ -5,7 +5,7 @@ import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { ProcessEnd } from '@reknit/model';
-import type { ProcessDriver } from '@reknit/programs';
+import type { ComponentDriver } from '@reknit/programs';
 import type { Processes, ProcessIdentity } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -25,7 +25,7 @@ const LONG_MS = 120_000;
 
 let scratch: string;
 const started: ProcessIdentity[] = [];
-const drivers: ProcessDriver[] = [];
+const drivers: ComponentDriver[] = [];
 
 beforeEach(() => {
   scratch = scratchDirectory();
@@ -46,14 +46,14 @@ function driverOf(
     directory = 'agent',
     ...changed
   }: Partial<ProcessComponent & { processes: Processes; directory: string }> = {},
-): ProcessDriver {
+): ComponentDriver {
   const component: ProcessComponent = { ...defaultComponent(scratch), command: ['/bin/sh', '-c', script], ...changed };
   const driver = processDriver({ ...runtime, processes }, component, `${scratch}/${directory}`);
   drivers.push(driver);
   return driver;
 }
 
-function start(driver: ProcessDriver): { leader: ProcessIdentity; ended: Promise<ProcessEnd> } {
+function start(driver: ComponentDriver): { leader: ProcessIdentity; ended: Promise<ProcessEnd> } {
   const ended = new Promise<ProcessEnd>((resolve) => started.push(driver.start('web-1', 'token', resolve)));
   return { leader: started.at(-1)!, ended };
 }

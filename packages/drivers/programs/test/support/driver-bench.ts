@@ -5,7 +5,7 @@ import { type DeclaredCommand, LOG_DEFAULTS } from '@reknit/config';
 import type { ProbeSpec } from '@reknit/diagnosis';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { Boot, Driver, Order, ProcessEnd } from '@reknit/model';
-import { createInstruments, ProcessDriver } from '@reknit/programs';
+import { type ComponentDriver, componentDriverOf, createInstruments, ProcessDriver } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { onTestFinished } from 'vitest';
@@ -47,8 +47,8 @@ export const ORDER: Order = {
   process: undefined,
 };
 
-export function processDriver(runtime: Runtime, component: ProcessComponent, directory: string): ProcessDriver {
-  return new ProcessDriver({ runtime, components: [component], directory, instruments: createInstruments() });
+export function processDriver(runtime: Runtime, component: ProcessComponent, directory: string): ComponentDriver {
+  return componentDriverOf(new ProcessDriver({ runtime, components: [component], directory, instruments: createInstruments() }));
 }
 
 export interface Started {
@@ -81,14 +81,14 @@ export class DriverBench {
     return { ...defaultComponent(this.directory), ...declared };
   }
 
-  driver(declared: Partial<ProcessComponent>, runtime: Runtime = this.runtime): ProcessDriver {
+  driver(declared: Partial<ProcessComponent>, runtime: Runtime = this.runtime): ComponentDriver {
     const driver = processDriver(runtime, this.component(declared), this.path('agent'));
     onTestFinished(() => driver.end());
     return driver;
   }
 
   /** A driver that starts what it is asked to, and is killed at that moment: it never sees a timer or an exit. */
-  doomedDriver(declared: Partial<ProcessComponent>): ProcessDriver {
+  doomedDriver(declared: Partial<ProcessComponent>): ComponentDriver {
     const { clock, processes } = this.runtime;
     return this.driver(declared, {
       ...this.runtime,
@@ -97,7 +97,7 @@ export class DriverBench {
     });
   }
 
-  start(driver: ProcessDriver): Started {
+  start(driver: ComponentDriver): Started {
     const { process, ended } = launch(driver, SUBJECT, `start ${++this.#starts}`);
     onTestFinished(async () => void (await this.driver({}).fence(SUBJECT, process, 60_000)));
     return { process, ended };

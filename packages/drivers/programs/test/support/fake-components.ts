@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { DetectSpec } from '@reknit/diagnosis';
 import { killQuietly } from '@reknit/drill/rig';
 import type { ProcessComponent } from '@reknit/kinds';
-import type { ProcessDriver } from '@reknit/programs';
+import type { ComponentDriver } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
 import { afterEach, beforeEach } from 'vitest';
@@ -18,7 +18,7 @@ export const runtime = createNodeRuntime({ log: { log: () => undefined } });
 export let scratch: string;
 export let ports: readonly number[];
 export const started: ProcessIdentity[] = [];
-export const drivers: ProcessDriver[] = [];
+export const drivers: ComponentDriver[] = [];
 
 /** Gives each test of the calling file a fresh `scratch` and `ports`, and ends what the test has started. */
 export function useFakeComponents(): void {
@@ -53,7 +53,7 @@ export function componentOf(changed: Partial<ProcessComponent> = {}, ...flags: r
   };
 }
 
-export function driverOf(component: ProcessComponent, changed: Partial<Runtime> = {}, directory = 'agent'): ProcessDriver {
+export function driverOf(component: ProcessComponent, changed: Partial<Runtime> = {}, directory = 'agent'): ComponentDriver {
   const driver = processDriver({ ...runtime, ...changed }, component, `${scratch}/${directory}`);
   drivers.push(driver);
   return driver;
@@ -61,13 +61,13 @@ export function driverOf(component: ProcessComponent, changed: Partial<Runtime> 
 
 let starts = 0;
 
-export function start(driver: ProcessDriver, subject = 'web-1', token = `start ${++starts}`): Started {
+export function start(driver: ComponentDriver, subject = 'web-1', token = `start ${++starts}`): Started {
   const life = launch(driver, subject, token);
   started.push(life.process);
   return life;
 }
 
-export async function startUntilReady(driver: ProcessDriver, subject?: string, token?: string): Promise<Started> {
+export async function startUntilReady(driver: ComponentDriver, subject?: string, token?: string): Promise<Started> {
   const life = start(driver, subject, token);
   await ready(driver, subject);
   return life;

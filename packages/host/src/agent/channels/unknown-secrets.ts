@@ -12,8 +12,7 @@ export function quotingOnlyIfSafe(
   components: () => readonly ProcessComponent[],
   driver: () => Pick<OwnedDriver, 'hasUnknownSecrets'>,
 ): PageChannel {
-  const isUnsafe = (each: ProcessComponent): boolean =>
-    each.policy.isOwned === true && subjectsOf(each).some((subject) => driver().hasUnknownSecrets(subject));
+  const isUnsafe = (each: ProcessComponent): boolean => subjectsOf(each).some((subject) => driver().hasUnknownSecrets(subject));
   return {
     ...channel,
     send(page) {

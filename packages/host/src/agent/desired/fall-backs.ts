@@ -5,7 +5,7 @@ import { subjectsOf } from '@reknit/config';
 import type { FallBackReport } from '@reknit/health';
 import type { ProcessComponent } from '@reknit/kinds';
 import { type Driver, RequestRefused, routeDriver } from '@reknit/model';
-import type { ProcessDriver } from '@reknit/programs';
+import type { ComponentDriver } from '@reknit/programs';
 import type { Change, RolloutExecutor } from '@reknit/rollout';
 import { type Clock, sleep } from '@reknit/runtime';
 import type { Specification } from './specification.js';
@@ -16,7 +16,7 @@ const RETRY_MS: Readonly<Record<'first' | 'max', Millis>> = { first: 250, max: 1
 interface Parts {
   readonly clock: Clock;
   readonly specification: Specification;
-  readonly driver: () => ProcessDriver;
+  readonly driver: () => ComponentDriver;
 }
 
 export class FallBacks {

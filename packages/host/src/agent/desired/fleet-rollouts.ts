@@ -6,7 +6,7 @@ import { acceptedSecrets, deferred, type Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { type DeclarationReport, isReporting, markOf } from '@reknit/health';
 import type { StoreClient } from '@reknit/model';
-import { type ProcessDriver, withReleases } from '@reknit/programs';
+import { type ComponentDriver, withReleases } from '@reknit/programs';
 import {
   FleetController,
   FleetFollower,
@@ -31,7 +31,7 @@ import { COMPONENT_RULES, type Declaration } from './rollout.js';
 interface Parts extends Pick<AgentParts, 'engine' | 'rollouts' | 'specification'>, Peers {
   readonly store: StoreClient;
   readonly gossip: Gossip;
-  readonly processDriver: () => ProcessDriver;
+  readonly processDriver: () => ComponentDriver;
 }
 
 /** This covers the session of a dead controller, an election of the store, and one of the agents. */

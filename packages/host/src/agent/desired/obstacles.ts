@@ -6,14 +6,14 @@ import type { SubjectStatus } from '@reknit/health';
 import { ADDRESS_VARIABLE, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { describeTakenPort, listenersOn, listeningPorts } from '@reknit/linux';
-import { backupObstacle, changedFields, kindObstacle, type ProcessDriver, type ProcessPlatform } from '@reknit/programs';
+import { backupObstacle, type ComponentDriver, changedFields, kindObstacle, type ProcessPlatform } from '@reknit/programs';
 import { listenObstacle } from '@reknit/proxy';
 import { findPageProblems } from '../channels/values.js';
 import { whyPartedFromData } from './database-places.js';
 import type { ApplyAnswer, Declaration } from './rollout.js';
 
 interface Machine {
-  readonly driver: ProcessDriver;
+  readonly driver: ComponentDriver;
   /** The default is the real machine. */
   readonly processes: ProcessPlatform | undefined;
   readonly present: Declaration;
@@ -72,14 +72,14 @@ const backupsOf = (declaration: Declaration): readonly NonNullable<Declaration['
   [declaration, ...declaration.components].flatMap(({ backup }) => backup ?? []);
 
 /** Returns why the components of a declaration that is in force could not start here. */
-export const obstaclesOf = ({ components }: Declaration, driver: () => ProcessDriver): readonly string[] =>
+export const obstaclesOf = ({ components }: Declaration, driver: () => ComponentDriver): readonly string[] =>
   components.flatMap((component) => {
     const obstacle = whyNotRunnable(component, driver());
     return obstacle === undefined ? [] : `cannot run ${component.name}: ${obstacle}`;
   });
 
 /** Every instance counts, because each may move here. */
-function whyNotRunnable(component: ProcessComponent, driver: ProcessDriver): string | undefined {
+function whyNotRunnable(component: ProcessComponent, driver: ComponentDriver): string | undefined {
   const obstacles = subjectsOf(component).map((subject, at) => {
     const instance = instantiate(component, { instance: at + 1, port: component.ports[at] });
     return driver.whyNotStartable(subject, component) ?? kindObstacle(instance) ?? backupObstacle(instance);

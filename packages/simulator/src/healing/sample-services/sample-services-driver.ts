@@ -4,7 +4,7 @@ import type { Millis } from '@reknit/base';
 import { Detectors, type Instruments, type ProbeSpec } from '@reknit/diagnosis';
 import { LAUNCH_VARIABLE, type ProcessGroups } from '@reknit/linux';
 import type { Driver, ProbeOutcome } from '@reknit/model';
-import { ProcessDriver, type ProcessPlatform } from '@reknit/programs';
+import { componentDriverOf, ProcessDriver, type ProcessPlatform } from '@reknit/programs';
 import type { Processes, ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { ActionLog, AgentAction } from '../action-log.js';
 import { type AgentContext, latency } from '../agent-context.js';
@@ -27,14 +27,16 @@ export interface SampleServicesContext extends Omit<AgentContext, 'supervisedMem
 export function sampleServicesDriver(scope: SampleServicesContext): Driver {
   const runtime: Runtime = { ...scope.runtime, processes: processesOf(scope) };
   const instruments = instrumentsOf(scope);
-  return new ProcessDriver({
-    runtime,
-    components: scope.sampleServices.components,
-    directory: DIRECTORY,
-    instruments,
-    detectors: new Detectors({ runtime, instruments }),
-    platform: platformOf(scope),
-  });
+  return componentDriverOf(
+    new ProcessDriver({
+      runtime,
+      components: scope.sampleServices.components,
+      directory: DIRECTORY,
+      instruments,
+      detectors: new Detectors({ runtime, instruments }),
+      platform: platformOf(scope),
+    }),
+  );
 }
 
 function processesOf({ sampleServices, runtime, life, world, agent, actions }: SampleServicesContext): Processes {
