@@ -23,7 +23,8 @@ export const WATCH_ENDED = 'The watch has ended, and has left the services as th
 export function describeComponents(components: readonly ProcessComponent[]): readonly string[] {
   return components.map(({ name, instances, ports, command, policy, driver, replication, proxy, unit, container }) => {
     const restraint = policy.mode === 'active' ? '' : ` (${policy.mode} only)`;
-    if (policy.isOwned) return `${name}: ${unit === undefined ? `container ${container}` : `unit ${unit}`}${restraint}`;
+    if ((unit ?? container) !== undefined)
+      return `${name}: ${unit === undefined ? `container ${container}` : `unit ${unit}`}${restraint}`;
     const behind = proxy === undefined ? '' : `, behind ${proxy.port}`;
     const where = ports.length === 0 ? '' : ` on ${ports.slice(0, instances).join(', ')}${behind}`;
     const mode = replication !== undefined && replication.peers.length > 1 ? `, ${replication.mode}` : '';

@@ -1,6 +1,6 @@
 // Says which programs are judged by their open files, and judges one from outside its agent.
 
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { entryOf, listPids } from '@reknit/linux';
 import type { KeptFiles } from '@reknit/model';
@@ -12,8 +12,8 @@ import { readOpenFiles } from './open-files.js';
 
 /** A database has copies of its own, an owner keeps its service on this host, and what a job writes is its result. */
 export function isJudgedByFiles(component: ProcessComponent): boolean {
-  const { replication, observe, policy } = component;
-  return (replication ?? observe ?? policy.isOwned ?? policy.oneShot ?? policy.files) === undefined && !isFront(component);
+  const { replication, policy } = component;
+  return isStartedByAgent(component) && (replication ?? policy.oneShot ?? policy.files) === undefined && !isFront(component);
 }
 
 /** Only the agent knows which container a command has started, so the files of that are unknown here. */

@@ -24,6 +24,10 @@ export interface ProcessComponent extends Readonly<ComponentFields> {
   };
 }
 
+/** False for a unit, a container, and a process that is observed by its pid. Reknit neither starts, stops nor deploys those. */
+export const isStartedByAgent = ({ observe, unit, container }: ProcessComponent): boolean =>
+  (observe ?? unit ?? container) === undefined;
+
 /** Each of these is absent unless it is declared, so that a declaration without them equals that of an older version. */
 export type ProcessOptions = Pick<
   ComponentFields,

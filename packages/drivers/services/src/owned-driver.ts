@@ -185,7 +185,8 @@ export class OwnedDriver implements ExternalDriver {
   }
 
   actions(subject: string): ReadonlySet<Action> {
-    return new Set(this.#instances.commands.actions(this.#instances.get(subject)).filter((action) => action === 'run'));
+    const declared = this.#instances.commands.actions(this.#instances.get(subject));
+    return new Set(declared.includes('run') ? ['restart', 'run'] : ['restart']);
   }
 
   async act(subject: string, action: Action, order: Order): Promise<ActOutcome> {

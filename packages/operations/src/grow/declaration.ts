@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseFile, valuesOf, withFields, withTransplant } from '@reknit/config/read';
 import { REKNIT_SCHEMA, type ReknitFile } from '@reknit/host/components';
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { componentsOn, hostIn } from '../cluster/layout/fleet-host.js';
@@ -54,10 +54,10 @@ export function readOrigin(origin: Origin): ReadOrigin {
 }
 
 const isProxied = ({ proxy, upstreams }: ProcessComponent): boolean => (proxy ?? upstreams) !== undefined;
-const isOnlyObserved = ({ observe, policy }: ProcessComponent): boolean => (observe ?? policy.isOwned) !== undefined;
 const hasFiles = ({ policy }: ProcessComponent): boolean => policy.state !== 'volatile';
 
-const isProgram = (each: ProcessComponent): boolean => !isDatabase(each) && !isOnlyObserved(each) && each.policy.oneShot !== true;
+const isProgram = (each: ProcessComponent): boolean =>
+  !isDatabase(each) && isStartedByAgent(each) && each.policy.oneShot !== true;
 const hasDirectClients = (each: ProcessComponent): boolean => each.ports.length > 0 && !isProxied(each);
 
 /** Returns the programs that keep files on the machine or may do so, and their jobs, which may work on those files. */
@@ -102,7 +102,7 @@ export function grownText(origin: ReadOrigin, fleetText: string, settings: Rekni
     ...(isDatabase(each) ? ofDatabase(each) : { hosts: hasDirectClients(each) || withFiles.has(each.name) ? [host] : hosts }),
   });
   const fieldsOf = (each: ProcessComponent): Readonly<Record<string, unknown>> =>
-    isOnlyObserved(each) ? { hosts: [host] } : ofStarted(each);
+    isStartedByAgent(each) ? ofStarted(each) : { hosts: [host] };
   const fields = Object.fromEntries(file.components.map((each) => [each.name, fieldsOf(each)]));
   return withTransplant(fleetText, { source, paths, fields });
 }
@@ -119,7 +119,7 @@ export function withoutReplicas({ host, file }: ReadOrigin, text: string): strin
 
 /** The first of a program's hosts gets its first instance, and during the takeover no other host can run that. */
 export function withOriginFirst({ host, file }: ReadOrigin, grown: ReknitFile, text: string): string {
-  const programs = grown.components.filter((each) => !isDatabase(each) && !isOnlyObserved(each));
+  const programs = grown.components.filter((each) => !isDatabase(each) && isStartedByAgent(each));
   const here = programs.filter((each) => hostsOf(each).includes(host) || file.components.some(({ name }) => name === each.name));
   return withFields(text, Object.fromEntries(here.map((each) => [each.name, { hosts: [...new Set([host, ...hostsOf(each)])] }])));
 }
@@ -127,7 +127,7 @@ export function withOriginFirst({ host, file }: ReadOrigin, grown: ReknitFile, t
 /** A rollout starts one instance after the other, so clients would wait for the sum of all soaks. The last `soak` of a list counts. */
 export function withoutSoaks(grown: ReknitFile, text: string): string {
   const { components } = Object(valuesOf(text));
-  const soaked = grown.components.filter((each) => each.policy.oneShot !== true && !isOnlyObserved(each));
+  const soaked = grown.components.filter((each) => each.policy.oneShot !== true && isStartedByAgent(each));
   const verifyOf = (name: string): unknown => [components[name].verify ?? [], { soak: '0s' }].flat();
   return withFields(text, Object.fromEntries(soaked.map(({ name }) => [name, { verify: verifyOf(name) }])));
 }
@@ -150,7 +150,7 @@ const SCRIPT = /\.([cm]?[jt]s|py|rb|php|pl|sh|jar|dll)$/;
 
 /** Returns the working directories of the programs that may run on a host, and the scripts that their commands name. */
 export function programPathsOn(host: string, { components }: ReknitFile): readonly string[] {
-  const programs = components.filter((each) => !isDatabase(each) && !isOnlyObserved(each) && hostsOf(each).includes(host));
+  const programs = components.filter((each) => !isDatabase(each) && isStartedByAgent(each) && hostsOf(each).includes(host));
   const paths = programs.flatMap((each) => {
     const { cwd, args, hooks } = instantiate(each, { instance: 1, port: each.ports[0] });
     // The hook may be what builds the script.

@@ -3,7 +3,7 @@
 import type { SubjectStatus } from '@reknit/health';
 import { isUnderWay } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { componentOf } from '@reknit/model';
 import { VERIFICATION_DEFAULTS } from '@reknit/repair';
 import { Steadiness } from '@reknit/rollout';
@@ -13,9 +13,6 @@ import { deploymentIn } from '../cluster/deployment/deployment.js';
 import { unreachableError } from '../common/operation-error.js';
 import { uptimeMs } from '../common/sleep.js';
 import type { FleetView } from './next-step.js';
-
-/** What others start runs on with either side. */
-const isStartedHere = ({ observe, policy }: ProcessComponent): boolean => (observe ?? policy.isOwned) === undefined;
 
 export class FleetWatch {
   /** The longest soak of the components. */
@@ -27,7 +24,8 @@ export class FleetWatch {
   constructor(dataDir: string, { components }: ReknitFile) {
     this.soakMs = Math.max(...components.map(({ policy }) => policy.soakMs ?? VERIFICATION_DEFAULTS.soakMs));
     this.#dataDir = dataDir;
-    this.#names = components.filter(isStartedHere).map(({ name }) => name);
+    // What others start runs on with either side.
+    this.#names = components.filter(isStartedByAgent).map(({ name }) => name);
     this.#steadiness = new Steadiness(this.soakMs);
   }
 
@@ -71,7 +69,7 @@ export class FleetWatch {
     return {
       hasComponents: components.length > 0,
       hasProcesses: subjects.some(({ subject, process }) => process !== undefined && this.#names.includes(componentOf(subject))),
-      unsteady: this.#steadiness.look(components.filter(isStartedHere), subjects, uptimeMs()),
+      unsteady: this.#steadiness.look(components.filter(isStartedByAgent), subjects, uptimeMs()),
     };
   }
 }

@@ -90,7 +90,7 @@ export class LiveView implements SubjectView {
       at: now,
       policy,
       condition: state.kind === 'living' ? 'serving' : 'down',
-      owner: policy.isOwned && this.owner(),
+      owner: this.owner(),
       elsewhere: this.elsewhere(),
       unconfirmed:
         host.places.objectionTo(subject) ??

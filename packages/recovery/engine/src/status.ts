@@ -72,7 +72,7 @@ function filesOf(host: HostContext, { subject, state }: Supervisor): Pick<Subjec
 }
 
 function ownerOf({ kind }: State, view: SubjectView): Pick<SubjectStatus, 'isOwned' | 'isUnprobed' | 'next'> {
-  const owner = view.policy.isOwned && view.owner();
+  const owner = view.owner();
   if (owner === undefined) return {};
   const isDown = kind === 'held' || kind === 'parked';
   return { isOwned: true, ...(!owner.isProbed && { isUnprobed: true }), ...(isDown && { next: owner.next }) };

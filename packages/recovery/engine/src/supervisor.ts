@@ -134,8 +134,12 @@ export class Supervisor {
   }
 }
 
-const lifeCycleOf = ({ policy }: Step): Pick<typeof lifecycle, 'begin' | 'exited'> =>
-  policy.isOwned ? { begin: owned.begin, exited: owned.exited } : { begin: lifecycle.begin, exited: lifecycle.exited };
+type LifeCycle = Pick<typeof lifecycle, 'begin' | 'exited' | 'investigated'>;
+
+const STARTED_BY_ENGINE: LifeCycle = { begin: lifecycle.begin, exited: lifecycle.exited, investigated: lifecycle.investigated };
+const STARTED_BY_OWNER: LifeCycle = { begin: owned.begin, exited: owned.exited, investigated: owned.diagnosed };
+
+const lifeCycleOf = ({ policy }: Step): LifeCycle => (policy.isOwned ? STARTED_BY_OWNER : STARTED_BY_ENGINE);
 
 function decide(step: Step, input: Input): void {
   switch (input.kind) {
@@ -234,7 +238,7 @@ function investigated(step: Step, answer: Answered<'investigate'>): void {
   const diagnosis = answer.result;
   switch (answer.for) {
     case 'exit':
-      return (step.policy.isOwned ? owned.diagnosed : lifecycle.investigated)(step, diagnosis);
+      return lifeCycleOf(step).investigated(step, diagnosis);
     case 'health':
       return health.diagnosed(step, stateOf(step, 'living'), answer.silence, diagnosis);
     case 'restart':

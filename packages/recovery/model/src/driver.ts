@@ -155,7 +155,10 @@ export interface Verifies {
 
 /** Repairs beyond starting and ending a process. */
 export interface Repairs {
-  /** Returns the actions that it offers for this subject apart from start, stop and fence. */
+  /**
+   * Returns the actions that it offers for this subject apart from start, stop and fence. If `restart` is among them, the engine
+   * orders that as one action, and never ends the process itself.
+   */
   actions(subject: string): ReadonlySet<Action>;
   /** Carries out one action. It must be idempotent: when called again after an unknown outcome, it first checks what was done. */
   act(subject: string, action: Action, order: Order): Promise<ActOutcome>;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { subjectsOf } from '@reknit/config';
 import type { SubjectStatus } from '@reknit/health';
-import { ADDRESS_VARIABLE, type ProcessComponent } from '@reknit/kinds';
+import { ADDRESS_VARIABLE, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { describeTakenPort, listenersOn, listeningPorts } from '@reknit/linux';
 import { backupObstacle, type ComponentDriver, changedFields, kindObstacle, type ProcessPlatform } from '@reknit/programs';
@@ -35,7 +35,7 @@ export async function findObstacle(next: Declaration, preview: ApplyAnswer, mach
       (old) => old.name === component.name && changedFields(old, component).some(({ cost }) => cost === 'restart'),
     );
   const checked = next.components.filter(
-    (each) => !each.policy.isOwned && (starts.some(({ component }) => component === each.name) || startsDifferently(each)),
+    (each) => isStartedByAgent(each) && (starts.some(({ component }) => component === each.name) || startsDifferently(each)),
   );
   for (const component of checked) {
     const obstacle =

@@ -1,7 +1,7 @@
 // The releases of each component: the directories that it has run from, who deployed them, and which were withdrawn. They follow
 // from the revisions, but are remembered for longer.
 
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import type { DeployedRelease } from '@reknit/model';
 import { isFront } from '@reknit/proxy';
 import { isRollback } from '@reknit/rollout';
@@ -34,7 +34,7 @@ const RELEASES_MAX = 2000;
 
 /** A database and its fronts do not run from their `cwd`. */
 const hasReleases = (each: ProcessComponent): boolean =>
-  (each.replication ?? each.observe ?? each.policy.isOwned) === undefined && !isFront(each);
+  each.replication === undefined && isStartedByAgent(each) && !isFront(each);
 
 /** @param known the release in force is the last one of its component */
 export function withDeploy(

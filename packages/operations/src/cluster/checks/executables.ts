@@ -1,6 +1,6 @@
 // Looks for each component's executable as the kernel will, so that a missing one is reported before anything starts.
 import { statSync } from 'node:fs';
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { envFileEntries, findMissingProgram, instantiate, launchObstacle, type ProcessInstance } from '@reknit/launch';
 import { backupObstacle, kindObstacle } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
@@ -12,7 +12,7 @@ import { isFixed } from '../layout/fleet-host.js';
  * @throws OperationError for the first one that cannot be run
  */
 export function requireExecutables(components: readonly ProcessComponent[], warn?: (text: string) => void): void {
-  for (const component of components.filter((each) => (each.observe ?? each.policy.isOwned) === undefined && isFixed(each))) {
+  for (const component of components.filter((each) => isStartedByAgent(each) && isFixed(each))) {
     const instance = instantiate(component, { instance: 1, port: component.ports[0] });
     if (!isDirectory(instance.cwd))
       throw new OperationError(

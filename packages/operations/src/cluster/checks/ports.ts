@@ -1,6 +1,6 @@
 // Checks whether ports are free.
 import { createServer } from 'node:net';
-import { ADDRESS_VARIABLE, type ProcessComponent } from '@reknit/kinds';
+import { ADDRESS_VARIABLE, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { describeTakenPort, holderOf, listenersOn } from '@reknit/linux';
 import { listenObstacle } from '@reknit/proxy';
@@ -74,7 +74,7 @@ export async function requireFreeForComponents(
   isOurs: (pid: number) => boolean,
 ): Promise<void> {
   // It is not known yet which of the movable components will run here.
-  for (const component of components.filter((each) => isFixed(each) && !each.policy.isOwned)) {
+  for (const component of components.filter((each) => isFixed(each) && isStartedByAgent(each))) {
     const { name, instances, ports } = component;
     for (const port of ports.slice(0, instances)) {
       const address = addressOf(component);

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { say } from '@reknit/base/codes';
 import { type Declaration, isUnderWay } from '@reknit/host/agent';
 import type { ClusterSettings } from '@reknit/host/components';
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { isFront } from '@reknit/proxy';
 import * as v from 'valibot';
 import { plural } from '../../common/format.js';
@@ -249,14 +249,14 @@ export async function restartComponent(directory: string, name: string, options:
 }
 
 export function requireScalable(component: ProcessComponent, instances: number): void {
-  const { name, ports, observe, policy, replication } = component;
+  const { name, ports, policy, replication } = component;
   if (instances > 1 && isFront(component))
     throw invalidError(`${name} has one instance on each host`, 'more instances need more hosts');
   if (instances > 1 && replication !== undefined && policy.hosts !== undefined)
     throw invalidError(`${name} has one instance on each of its hosts`, 'change its  hosts:  and use  reknit apply --fleet');
   if (instances > 1 && policy.oncePerFleet)
     throw invalidError(`${name} runs once for the fleet`, `to run it again, use  reknit restart ${name}`);
-  if ((observe ?? policy.isOwned) !== undefined)
+  if (!isStartedByAgent(component))
     throw new OperationError(`${name} is only observed`, 'scale it where it is started', 'invalid');
   if (ports.length === 0 || ports.length >= instances) return;
   throw new OperationError(

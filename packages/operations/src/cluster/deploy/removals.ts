@@ -1,6 +1,6 @@
 // A file or a revision that lacks a database, or all that runs, is more often the wrong one than a decision. So each such name has to be confirmed.
 
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { isFront } from '@reknit/proxy';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 
@@ -16,7 +16,7 @@ export interface Removal {
 /** Returns the names of the removed databases, or all names if no component stays. */
 export function graveRemovals({ present, declared, of }: Removal): readonly string[] {
   // A proxy goes with its component, and what others have started is not stopped.
-  const own = present.filter((each) => !isFront(each) && (each.observe ?? each.policy.isOwned) === undefined);
+  const own = present.filter((each) => !isFront(each) && isStartedByAgent(each));
   const isDeclared = ({ name }: ProcessComponent): boolean => declared.some((each) => each.name === name);
   const staysAny = of === 'host' ? declared.length > 0 : present.some(isDeclared);
   return own.filter((each) => !isDeclared(each) && (!staysAny || each.replication !== undefined)).map(({ name }) => name);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { messageOf } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
 import { componentsDirectory, inheritanceIn } from '@reknit/host/agent';
-import type { ProcessComponent } from '@reknit/kinds';
+import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { type CommandBeside, logInBeside } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
@@ -36,7 +36,7 @@ export async function planExec(name: string, words: readonly string[]): Promise<
   const component = config.components?.find((each) => each.name === name || subjectsOf(each).includes(subject));
   if (component === undefined)
     throw invalidError(`${name} is a member of the store`, 'name a component, or one of its instances');
-  if ((component.observe ?? component.policy.isOwned) !== undefined)
+  if (!isStartedByAgent(component))
     throw invalidError(`${name} is only observed, so its environment is not known`, 'run the command where it is started');
   const ofAgent = only(readAgentProcess(dataDir)?.environment ?? process.env, (each) => !OF_THE_AGENT.test(each));
   const command = { words, inherited: only(process.env, (each) => OF_THE_TERMINAL.test(each)) };

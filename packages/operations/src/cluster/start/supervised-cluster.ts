@@ -19,6 +19,7 @@ import {
   readLastKnown,
   unmarkStopping,
 } from '@reknit/host/agent';
+import { isStartedByAgent } from '@reknit/kinds';
 import type { Incident } from '@reknit/model';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -135,7 +136,7 @@ export class SupervisedCluster {
     this.#tls = tls;
     this.#obstacles = obstacles;
     this.runtime = runtime;
-    const observed = components.filter(({ observe, policy }) => (observe ?? policy.isOwned) !== undefined);
+    const observed = components.filter((each) => !isStartedByAgent(each));
     this.#observed = new Set(observed.flatMap(subjectsOf));
     this.#everReady = new Set(
       [...recordEverReady(dataDir)].filter((subject) => !layout.nodes.some(({ name }) => name === subject)),

@@ -39,7 +39,7 @@ export function planAgainst(step: Step, verdict: Verdict): Plan {
     OWN.has(action) || (action === 'relocate' && view.canMove(step.open?.id, 'controller'));
   const isWanted = (action: Action): boolean => isEngines(action) || !isLeftOutByDefault(policy, action);
   const whole = ladderAgainst(step, verdict);
-  const ladder = (policy.isOwned ? throughOwner(whole) : whole).filter((rung) => rung.every(isWanted));
+  const ladder = (view.driverCan('restart') ? throughOwner(whole) : whole).filter((rung) => rung.every(isWanted));
   return planFor({ subject, policy, ladder, cannot: (action) => !isEngines(action) && !view.driverCan(action) });
 }
 

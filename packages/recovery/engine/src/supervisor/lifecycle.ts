@@ -321,7 +321,7 @@ export function goOnUntouched(step: Step, { process }: Boot): void {
   const run = underWay(step.incident);
   // The order was admitted, so only a reason that binds every operator can hold it back now.
   const isAdmitted = request?.action === 'restart' && step.whyNot('restart', {}, 'operator-with-force').length === 0;
-  if (isAdmitted && !step.policy.isOwned) return stopForRestart(step, process);
+  if (isAdmitted && !step.view.driverCan('restart')) return stopForRestart(step, process);
   if (step.awaits(repair.isOfAction)) return;
   if (run !== undefined && TAKES_DOWN.has(run.action)) record.endRun(step, 'interrupted', 'the agent exited before it was done');
   else if (run !== undefined && run.action !== 'wait') repair.resume(step, run);

@@ -79,7 +79,7 @@ export function admit(step: Step, { request, order }: Pending<RepairOrder>, risk
   const action = actionFor(step, order);
   if (order.holdsDependants === true && step.memory.hasFinished)
     step.journal({ kind: 'halt', subject: step.subject, halt: step.memory.halt ?? null, hasFinished: false });
-  if (action === 'restart') (step.policy.isOwned ? restartThroughOwner : restart)(step, order.by);
+  if (action === 'restart') (step.view.driverCan('restart') ? restartThroughOwner : restart)(step, order.by);
   else if (action !== undefined) mend(step, order, action);
   step.respond(request, { kind: 'accepted', incident: step.incident });
 }

@@ -243,7 +243,7 @@ function begin(step: Step, move: StepMove, controllerEpoch?: number): void {
   step.self.waitingStep = undefined;
   if (action === 'wait') return beginWait(step, move);
   if (action === 'suspend-accusations') return suspendAccusations(step, move);
-  if (action === 'restart' && step.policy.isOwned) return act(step, record.beginRun(step, { ...move, process }));
+  if (action === 'restart' && step.view.driverCan('restart')) return act(step, record.beginRun(step, { ...move, process }));
   if (action === 'restart' && process === undefined) return beginRestart(step, move.step);
   if (action === 'reload' && process === undefined)
     return futile(step, 'it is down: there is nothing to reload', 'rung', move.step);
@@ -311,7 +311,7 @@ function suspendAccusations(step: Step, move: StepMove): void {
 /** Hands a step to the driver. Before data are touched it looks again, because somebody may have started the subject. */
 function act(step: Step, run: StepRun, how: 'new' | 'resumed' = 'new'): void {
   const needsDown = course.NEEDS_DOWN.has(run.action);
-  if (needsDown || (step.policy.isOwned ? processOf(step.state) === undefined : step.state.kind !== 'living'))
+  if (needsDown || (step.view.driverCan('restart') ? processOf(step.state) === undefined : step.state.kind !== 'living'))
     step.enter({ kind: 'acting' });
   if (needsDown) step.send({ kind: 'find', run, isResumed: how === 'resumed' }, ['state', 'phase']);
   else order(step, run);

@@ -5,7 +5,7 @@
 
 import { type Millis, unreachable } from '@reknit/base';
 import { codeAndValues, joined, means, type Said, said, say, textOf, type Wording } from '@reknit/base/codes';
-import type { Action, ExitStatus, Halt, HookOutcome, Verdict } from '@reknit/model';
+import type { Action, ExitStatus, Halt, HookOutcome, OwnerReport, Verdict } from '@reknit/model';
 import { type Boot, formatSeconds, type Mender, sameProcess, withLastWords } from '@reknit/model';
 import {
   type Asker,
@@ -51,7 +51,8 @@ export function launchAfter(step: Step, delayMs: Millis): void {
 
 /** While a start is not allowed, the subject stays down until it is. */
 export function launch(step: Step, { by = 'engine', asker = step.asker }: { by?: Mender; asker?: Asker } = {}): void {
-  if (step.policy.isOwned) return stayDown(step, { kind: 'held', reason: step.view.owner()!.reason.text });
+  const owner = step.view.owner();
+  if (owner !== undefined) return stayDown(step, { kind: 'held', reason: owner.reason.text });
   if (leaveIfMisplaced(step) || skipJob(step, asker)) return;
   // The caller has waited out the back-off, by a timer that may fire a moment early.
   const reasons = step.whyNot('start', { retryAt: undefined }, asker);
@@ -227,20 +228,21 @@ export function noteGone(
 
 export function stayDown(step: Step, state: Down): void {
   step.enter(state);
-  if (step.policy.isOwned) return awaitOwner(step, state);
+  const owner = step.view.owner();
+  if (owner !== undefined) return awaitOwner(step, state, owner);
   step.send({ kind: 'identify', for: 'down' }, ['state'], Math.min(Math.max(0, timeLeft(step, state)), LOOK_EVERY_MS));
 }
 
 /** If its time is up and something else holds it back, looking again at once would spin. */
 export function lookAgain(step: Step, state: Down): void {
-  if (step.policy.isOwned) return awaitOwner(step, state);
+  const owner = step.view.owner();
+  if (owner !== undefined) return awaitOwner(step, state, owner);
   const leftMs = timeLeft(step, state);
   step.send({ kind: 'identify', for: 'down' }, ['state'], leftMs > 0 ? Math.min(leftMs, LOOK_EVERY_MS) : LOOK_EVERY_MS);
 }
 
 /** An owner tells of each start, so only a step that is held back needs regular looks. */
-function awaitOwner(step: Step, { heldStep }: Down): void {
-  const { version, invocation } = step.view.owner()!;
+function awaitOwner(step: Step, { heldStep }: Down, { version, invocation }: OwnerReport): void {
   const withinMs = invocation !== undefined ? 0 : heldStep === undefined ? RETRY_CAP_MS : LOOK_EVERY_MS;
   step.send({ kind: 'await-owner', version, withinMs }, ['state']);
 }
