@@ -1,4 +1,3 @@
-export { StartedContainers } from './docker-run/started-containers.js';
 export { containerWarnings, dockerSocketWarnings } from './docker-run/warnings.js';
 export { KINDS } from './kinds/built-in.js';
 export { expandKind } from './kinds/expand-kind.js';
@@ -10,7 +9,6 @@ export { createInstruments } from './probes/instruments.js';
 export { changedFields } from './process/changed-fields.js';
 export { outputWarning } from './process/choose-output.js';
 export { type ComponentDriver, componentDriverOf, type ExternalDriver } from './process/component-driver.js';
-export type { ProcessDriverOptions } from './process/driver-options.js';
 export { Instances } from './process/instances.js';
 export { KeptSecrets, keptSecretsIn } from './process/kept-secrets.js';
 export { type CommandBeside, launchBeside, logInBeside, unreplicatedInFiles } from './process/launch-beside.js';

@@ -4,7 +4,7 @@ import { type Message, say } from '@reknit/base/codes';
 import type { CauseFacts } from '@reknit/diagnosis/causes';
 import type { ProcessComponent } from '@reknit/kinds';
 import { type OwnerReport, type OwnerState, sayExit } from '@reknit/model';
-import type { OwnerKind, ServiceDeclaration, ServiceState } from '@reknit/owners';
+import type { OwnerKind, ServiceDeclaration, ServiceEnd, ServiceState } from '@reknit/owners';
 import type { Invocations } from './invocations.js';
 
 /** This applies where the owner itself would wait for ever. */
@@ -89,11 +89,15 @@ function judge({ kind, name }: ServiceName, state: ServiceState, invocations: In
   if (end?.reason === 'request') return ['stopped', say('owner.stopped', { owner })];
   if (end?.reason === 'unknown') return ['stopped', say('owner.not-running', { owner })];
   if (end === undefined || !invocations.isFailure(end, phase)) return ['finished', say('owner.finished')];
-  if (end.dependency !== undefined) return ['failed', say('owner.needs-unit', { owner, name: end.dependency.name })];
+  return ['failed', sayFailure(owner, end, invocations)];
+}
+
+function sayFailure(owner: string, end: ServiceEnd, invocations: Invocations): Message {
+  if (end.dependency !== undefined) return say('owner.needs-unit', { owner, name: end.dependency.name });
   const status = invocations.exitOf(end.exit, end.isOutOfMemory);
   const isPlain = end.detail === undefined || ['exit-code', 'signal', 'oom-kill'].includes(end.detail);
   // The unit counts as failed if its own stop command then finds nothing to stop, as that of PostgreSQL does.
-  if (isPlain && status?.code === 0 && !end.isOutOfMemory) return ['failed', say('owner.exited-cleanly', { owner })];
+  if (isPlain && status?.code === 0 && !end.isOutOfMemory) return say('owner.exited-cleanly', { owner });
   const exit = isPlain ? sayExit(status) : status === undefined ? end.detail : `${sayExit(status).text} (${end.detail})`;
-  return ['failed', say('owner.failed', { owner, exit })];
+  return say('owner.failed', { owner, exit });
 }

@@ -11,8 +11,6 @@ import type {
   Check,
   ContextFacts,
   Driver,
-  DriverAbilities,
-  DriverCore,
   Examination,
   ExaminationRequest,
   Hook,
@@ -49,7 +47,7 @@ const NO_PROCESSES: OwnProcesses = { trees: undefined, processOf: () => undefine
 export type DeclaredChanges = Readonly<Record<'added' | 'withNewDetectors', readonly string[]>>;
 
 /** A driver that runs some of the instances. It implements only what differs from the answers of `Instances`. */
-export type InstanceDriver = Omit<DriverCore, 'subjects' | 'endpoint' | 'state'> & Partial<DriverAbilities>;
+export type InstanceDriver = Omit<Driver, 'subjects' | 'endpoint' | 'state'>;
 
 export class Instances implements Partial<Driver> {
   readonly options: Pick<ProcessDriverOptions, 'runtime' | 'directory' | 'instruments' | 'detectors'>;
