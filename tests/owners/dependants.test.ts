@@ -46,6 +46,20 @@ const approvalIn = (deployment: Deployment, name: string, reason: string): Promi
 const isPaged = (deployment: Deployment, name: string, text: string): Promise<void> =>
   vi.waitFor(async () => expect(await deployment.pagesAbout(name)).toContain(text), { ...SOON, timeout: 120_000 });
 
+/** A verification that has failed is repeated after a minute. */
+const isVerifiedAgain = (deployment: Deployment, name: string): Promise<void> =>
+  vi.waitFor(() => deployment.shows(name, { state: 'ok' }), { timeout: 150_000 });
+
+it('shows a container that is cut off in a single look at the machine', async () => {
+  await startContainer('proxy', '');
+  await startContainer('wiki', '--network container:proxy');
+  await machine.run('docker restart proxy');
+  const { code, stdout } = await machine.try('reknit watch --once');
+  await machine.run('docker rm -f wiki proxy');
+  expect(stdout).toMatch(/wiki: it is cut off[^]*docker restart wiki/);
+  expect(code).toBe(1);
+});
+
 describe('the adapter for systemd', () => {
   let owner: RemoteOwner;
   beforeAll(() => {
@@ -189,7 +203,7 @@ describe.concurrent('an agent', { timeout: 300_000 }, () => {
     await isPaged(agent, 'base', 'upper depends on it, and has not come back');
     await agent.shows('base', { state: 'degraded' });
     await machine.run('rm /srv/upper.broken; systemctl start upper');
-    await agent.shows('base', { state: 'ok' });
+    await isVerifiedAgain(agent, 'base');
     await agent.reknit('down');
   });
 
@@ -220,7 +234,7 @@ describe.concurrent('an agent', { timeout: 300_000 }, () => {
     await vi.waitFor(async () => expect(await agent.agentPid()).not.toBe(killed), SOON);
     await agent.shows('gateway', { state: 'degraded', reason: expect.stringContaining('has cut off rider') });
     expect(await machine.run('docker inspect -f {{.RestartCount}} rider; docker restart rider')).toBe('0\nrider');
-    await agent.shows('gateway', { state: 'ok' });
+    await isVerifiedAgain(agent, 'gateway');
     await agent.reknit('down');
   });
 
@@ -231,7 +245,6 @@ describe.concurrent('an agent', { timeout: 300_000 }, () => {
     await machine.run('docker restart mesh');
     await agent.shows('blog', { rootCause: { name: 'bound-service' } });
     await isPaged(agent, 'blog', 'docker restart blog');
-    expect((await machine.try('reknit watch --once')).stdout).toMatch(/blog: it is cut off/);
     await machine.run('docker restart blog');
     await agent.shows('blog', { state: 'ok' });
     await agent.reknit('down');

@@ -127,7 +127,7 @@ export const CAUSE_TEXTS = {
   'fix.bad-configuration': 'correct the setting, or undo the last change',
   'fix.bad-configuration.daemon': 'make it stay in the foreground: turn its daemon option off, or remove the  &  from its script',
   'fix.blocked-call': 'give that call a timeout, and make sure that the other end of each pipe is read',
-  'fix.bound-service': 'repair the service that it is bound to, and then restart this one',
+  'fix.bound-service': 'look at the log of the service that it is bound to',
   'fix.bound-service.named': 'repair {name} first; see  {command}',
   'fix.bound-service.replaced': 'restart it with  {command}',
   'fix.busy-loop': 'profile it, and look for an endless loop, a backtracking regular expression or too much load',

@@ -137,7 +137,7 @@ export const CAUSES = {
   'fix.bad-configuration': '修正设置，或撤销最近一次变更',
   'fix.bad-configuration.daemon': '让它留在前台：关闭守护进程选项，或去掉脚本中的  &',
   'fix.blocked-call': '为该调用设置超时，并确保每个管道的另一端有人读取',
-  'fix.bound-service': '先修复它所绑定的服务，再重启它',
+  'fix.bound-service': '查看它所绑定的服务的日志',
   'fix.bound-service.named': '先修复 {name}；参见  {command}',
   'fix.bound-service.replaced': '用  {command}  重启它',
   'fix.busy-loop': '做性能剖析，排查死循环、正则回溯或负载过高',

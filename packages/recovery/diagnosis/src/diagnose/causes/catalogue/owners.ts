@@ -33,7 +33,7 @@ export const boundService: CauseEntry = {
     'cause.bound-service.ended': 'it needs {name}, which has become inactive by itself',
     'cause.bound-service.gone': 'it shares the {namespace} namespace of {name}, which does not run',
     'cause.bound-service.replaced': 'it is cut off, because it shares the {namespace} namespace of {name}, which has restarted',
-    'fix.bound-service': 'repair the service that it is bound to, and then restart this one',
+    'fix.bound-service': 'look at the log of the service that it is bound to',
     'fix.bound-service.named': 'repair {name} first; see  {command}',
     'fix.bound-service.replaced': 'restart it with  {command}',
   },
