@@ -46,7 +46,7 @@ function scale(startedAt: string, cost: number, ...cells: readonly string[]): Re
   return {
     kind: 'scale',
     startedAt,
-    machine: { processor: startedAt, cores: 2, disk: 'ext4', node: 'v20', commit: startedAt },
+    machine: { processor: startedAt, cores: 2, disk: 'ext4', node: 'v20' },
     systems,
     samples,
   } as unknown as Result;
@@ -61,14 +61,14 @@ test('a run replaces only the sizes and parts that it has measured, for all syst
   expect(withRun(results, scale('next', 3, 'reknit pages 10', ...rest))).toHaveLength(1);
 });
 
-test('each run has a table of its own, and names its own versions, commit and machine', () => {
+test('each run has a table of its own, and names its own versions and machine', () => {
   const page = renderPage([scale('new', 2, 'reknit pages 10'), scale('early', 1, 'reknit pages 20', 'etcd pages 20')]);
   const lines = page.split('\n').map((line) => line.replaceAll(/ *\| */g, '|'));
   expect(lines.filter((line) => /^(##|1 round|\|pages)/.test(line))).toEqual([
     '## What does much data cost?',
-    '1 round of Reknit 1 (new), on new, 2 cores, ext4, Node.js v20:',
+    '1 round of Reknit 1, on new, 2 cores, ext4, Node.js v20:',
     '|pages|2.0|',
-    '1 round of Reknit 1 (early) beside etcd 1, on early, 2 cores, ext4, Node.js v20:',
+    '1 round of Reknit 1 beside etcd 1, on early, 2 cores, ext4, Node.js v20:',
     '|pages|1.0|1.0|1.00|',
   ]);
 });

@@ -167,11 +167,11 @@ test('starts: one row for each number of members and system', () => {
   expect(cellsOf(text, '3 members at once: reknit')).toEqual(['400', '500', '600', '3']);
 });
 
-test('the page names the versions, and every machine and commit that a result is from', () => {
-  const page = renderPage([throughput, { ...kill, machine: { ...kill.machine, commit: 'def' } }]);
+test('the page names the versions, and every machine that a result is from', () => {
+  const page = renderPage([throughput, { ...kill, machine: { ...kill.machine, processor: 'Other' } }]);
   const machine = 'Test, 2 cores, ext4 /dev/x, Node.js v20';
-  expect(page).toContain(`3 rounds of Reknit 0.1.0 (abc) beside etcd 3.4.23, on ${machine}:`);
-  expect(page).toMatch(/3 rounds of .*4 rounds of Reknit 0.1.0 \(def\)/s);
+  expect(page).toContain(`3 rounds of Reknit 0.1.0 beside etcd 3.4.23, on ${machine}:`);
+  expect(page).toMatch(/3 rounds of .*4 rounds of Reknit 0.1.0 [^:]*on Other/s);
   expect(page).toContain('## How long do writes stop when the leader is killed?');
 });
 
@@ -192,7 +192,7 @@ test('the page compares the tuned systems with each other, and names each versio
       fullLoad: outages.map(([system], at) => ({ system, seconds: 20, accepted: 1, elections: at === 3 ? 2 : 0 })),
     },
   ]);
-  expect(page).toContain('1 round of Reknit 0.1.0 (abc) beside etcd 3.4.23, on');
+  expect(page).toContain('1 round of Reknit 0.1.0 beside etcd 3.4.23, on');
   expect(cellsOf(page, 'idle')).toEqual(['300', '100', '1,200', '200', '0.25', '0.50']);
   expect(cellsOf(page, 'false elections in 20 s of full load')).toEqual(['0.0', '0.0', '0.0', '2.0', '', '0.00']);
 });

@@ -37,7 +37,7 @@ export function renderPage(results: readonly Result[]): string {
 
 [The method](../bench/README.md) is the same for all systems: the members and the load share the machine.
 Figures are medians, and the ratio is Reknit's figure divided by etcd's.
-Each table comes from one run, and names its version, commit and machine. A version with \`-dev\` is a state before that release. The speed of a virtual machine drifts, so compare figures only within a table.
+Each table comes from one run, and names its version and machine. A version with \`-dev\` is a state before that release. The speed of a virtual machine drifts, so compare figures only within a table.
 
 \`npm run bench -- report --docs\` generates this page from \`bench/results/\`, which holds every round and more rows.
 
@@ -48,7 +48,7 @@ const unique = <T>(values: readonly T[]): readonly T[] => [...new Set(values)];
 
 /** No table takes its version or its machine from another one. */
 function captionOf(result: Result): string {
-  const { processor, cores, disk, node, commit } = result.machine;
+  const { processor, cores, disk, node } = result.machine;
   const versionsOf = (isOwn: boolean): readonly string[] =>
     unique(
       result.systems
@@ -56,7 +56,7 @@ function captionOf(result: Result): string {
         .map(({ name, version }) => `${isOwn ? 'Reknit' : name.replace(/-tuned$/, '')} ${version}`),
     );
   const peers = versionsOf(false).length === 0 ? '' : ` beside ${versionsOf(false).join(' and ')}`;
-  return `${roundsOf(result)} of ${versionsOf(true).join(' and ')} (${commit})${peers}, on ${processor}, ${cores} cores, ${disk}, Node.js ${node}`;
+  return `${roundsOf(result)} of ${versionsOf(true).join(' and ')}${peers}, on ${processor}, ${cores} cores, ${disk}, Node.js ${node}`;
 }
 
 function roundsOf(result: Result): string {
