@@ -71,37 +71,33 @@ async function runMove({ direction, flags, directory, output, isNew, stopping }:
   const target = await targetOf(direction, flags, directory.path, output.terminal);
   const sourceConnection = from ?? ownSide(namedCluster(flags), flags);
   refuseSharedEndpoint(sourceConnection.endpoints, target.endpoints);
-  const source = connect(sourceConnection);
+  await using source = connect(sourceConnection);
   void untilStopped(() => 'run it again to continue').ended.then(() => stopping.abort());
-  try {
-    if (direction === 'export' && flags.onlyDefault !== true)
-      await requireOnlyDefault(source, 'the target', 'copy their keys into default first');
-    if (isNew && !directory.lock()) throw invalidError(`a move is running in ${directory.path}`, 'choose another --work-dir');
-    const result = await moveCluster({
-      clock: createNodeClock(),
-      replaceFile: replaceNodeFile,
-      source,
-      connectTarget() {
-        const connection = target.connection();
-        return connection && { client: connect(connection), endpoints: connection.endpoints, user: connection.auth?.user };
-      },
-      async startTarget(file) {
-        output.show({ event: 'start-target', steps: await target.prepare(file) });
-      },
-      directory: directory.path,
-      waitMs: flags.wait ?? WAIT_MS,
-      takeSwitchRequest: () => (flags.switchOver === true ? ownRequest(flags) : requestIn(directory, output)),
-      report: (event) =>
-        output.show(
-          event.event === 'waiting' ? { ...event, cause: withFlagNames(event.cause, PREFIXES[direction].target) } : event,
-        ),
-      signal: stopping.signal,
-    });
-    const leftOut = await describeLeftOut(source, 'the target');
-    return leftOut === undefined ? result : { ...result, warnings: [...result.warnings, leftOut] };
-  } finally {
-    source.close();
-  }
+  if (direction === 'export' && flags.onlyDefault !== true)
+    await requireOnlyDefault(source, 'the target', 'copy their keys into default first');
+  if (isNew && !directory.lock()) throw invalidError(`a move is running in ${directory.path}`, 'choose another --work-dir');
+  const result = await moveCluster({
+    clock: createNodeClock(),
+    replaceFile: replaceNodeFile,
+    source,
+    connectTarget() {
+      const connection = target.connection();
+      return connection && { client: connect(connection), endpoints: connection.endpoints, user: connection.auth?.user };
+    },
+    async startTarget(file) {
+      output.show({ event: 'start-target', steps: await target.prepare(file) });
+    },
+    directory: directory.path,
+    waitMs: flags.wait ?? WAIT_MS,
+    takeSwitchRequest: () => (flags.switchOver === true ? ownRequest(flags) : requestIn(directory, output)),
+    report: (event) =>
+      output.show(
+        event.event === 'waiting' ? { ...event, cause: withFlagNames(event.cause, PREFIXES[direction].target) } : event,
+      ),
+    signal: stopping.signal,
+  });
+  const leftOut = await describeLeftOut(source, 'the target');
+  return leftOut === undefined ? result : { ...result, warnings: [...result.warnings, leftOut] };
 }
 
 const ownRequest = (flags: MoveFlags): SwitchRequest => ({

@@ -82,8 +82,8 @@ export async function withPlaceMemory<T>(
   work: (memory: PlaceMemory) => Promise<T>,
 ): Promise<T> {
   const { placeMemoryIn } = await import('@reknit/host/backup');
-  const system = connectTo(cluster, { keyspace: '_system' });
-  return await work(placeMemoryIn(system, place)).finally(() => system.close());
+  await using system = connectTo(cluster, { keyspace: '_system' });
+  return await work(placeMemoryIn(system, place));
 }
 
 export function targetOf(flags: TargetFlags): Pick<MaterializeOptions, keyof TargetFlags | 'ifNewerIsUnusable'> {

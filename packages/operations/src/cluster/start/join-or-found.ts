@@ -22,7 +22,7 @@ export async function withJoining({ dataDir, layout, host }: Planned, tls: TlsFi
   if (endpoints.length === 0) return host;
   if (existsSync(join(nodeDirectory(dataDir, own), 'genesis.json'))) return { ...host, joins: true };
   const access = { endpoints, tls, secretFile: host.secretFile };
-  const client = connectTo(access);
-  const others = await readMembers(client, access).finally(() => client.close());
+  await using client = connectTo(access);
+  const others = await readMembers(client, access);
   return { ...host, joins: others.some(isLed) };
 }

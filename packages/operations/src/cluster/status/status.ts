@@ -129,10 +129,8 @@ async function askMembers(cluster: FoundCluster, patience: number): Promise<Memb
 }
 
 async function askShardsAt(cluster: FoundCluster, endpoint: string, patience: number): Promise<ShardsReport> {
-  const client = connectTo({ ...cluster, endpoints: [endpoint] });
-  const report = await askShards(client, patience * SHARDS_TIMEOUT_MS);
-  client.close();
-  return report;
+  await using client = connectTo({ ...cluster, endpoints: [endpoint] });
+  return await askShards(client, patience * SHARDS_TIMEOUT_MS);
 }
 
 const CONFIGURATION_TIMEOUT_MS = 1500;

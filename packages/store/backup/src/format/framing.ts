@@ -84,7 +84,7 @@ export async function* unframe(
   signal?: AbortSignal,
 ): Chunks {
   const { name } = file;
-  const reader = new ChunkReader(repository.storage.read(name, signal));
+  await using reader = new ChunkReader(repository.storage.read(name, signal));
   try {
     const start = (await reader.peek(HEADER_BYTES_MAX)).toString('latin1');
     const header = parseHeader(start, name);
@@ -97,18 +97,12 @@ export async function* unframe(
     if (codeOf(error) === 'Z_BUF_ERROR') throw new BackupError('truncated', `${name} is truncated.`);
     if (codeOf(error)?.startsWith('Z_')) throw new BackupError('damaged', `${name} is damaged: its content fails its checksum.`);
     throw error;
-  } finally {
-    await reader.close();
   }
 }
 
 export async function readHeader(storage: Storage, name: string, signal?: AbortSignal): Promise<StoredHeader> {
-  const reader = new ChunkReader(storage.read(name, signal));
-  try {
-    return parseHeader((await reader.peek(HEADER_BYTES_MAX)).toString('latin1'), name);
-  } finally {
-    await reader.close();
-  }
+  await using reader = new ChunkReader(storage.read(name, signal));
+  return parseHeader((await reader.peek(HEADER_BYTES_MAX)).toString('latin1'), name);
 }
 
 export const keyFor = ({ key, oldKeys = [] }: Keys, { salt, check }: Encryption): BackupKey | undefined =>
