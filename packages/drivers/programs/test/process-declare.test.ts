@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is what stands in a declaration
-import { readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { componentDriverOf, createInstruments, ProcessDriver } from '@reknit/programs';
 import { frontComponentsOf } from '@reknit/proxy';
@@ -38,17 +38,14 @@ describe('the process driver, given a new declaration,', () => {
     expect(first.drift([changed])[0]?.outdatedFields).toEqual([]);
   });
 
-  it('restarts a proxy for a new peer only if an older version has started it', () => {
+  it('does not restart a proxy when its peers change', () => {
     const proxyFor = (...hosts: readonly number[]) => {
       const peers = hosts.map((host) => ({ address: `127.0.0.${host}`, port: ports[2] }));
       return frontComponentsOf({ name: 'db', replication: { proxyPort: ports[0], routePort: ports[1], peers } }, undefined)[0]!;
     };
     start(driverOf(proxyFor(1, 2)), 'db-proxy-1');
     const outdatedFor = (...hosts: readonly number[]) => driverOf(proxyFor(1, 2)).drift([proxyFor(...hosts)])[0]?.outdatedFields;
-    expect(outdatedFor(1, 3)).toEqual([]);
-    const record = `${scratch}/agent/db-proxy-1.started.json`;
-    writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, 'utf8')), followsPeers: undefined }));
-    expect([outdatedFor(2), outdatedFor(1, 3)]).toEqual([[], ['hosts']]);
+    expect([outdatedFor(2), outdatedFor(1, 3)]).toEqual([[], []]);
   });
 
   it('takes a proxy for ready only once it listens', async () => {

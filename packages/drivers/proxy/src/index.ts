@@ -4,8 +4,8 @@ export { type ClosedPaths, PATHS_VARIABLE, SERIES_GAP_MS } from './paths.js';
 export { RECORD_VARIABLE } from './peers.js';
 export {
   componentBehind,
+  differOnlyInPeers,
   frontComponentsOf,
-  gainedPeers,
   isBalancer,
   isFront,
   listsOf,

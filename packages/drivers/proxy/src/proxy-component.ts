@@ -9,7 +9,6 @@ import { ADDRESS_VARIABLE } from '@reknit/kinds';
 import type { BalancerSettings } from './balancer.js';
 import type { FrontSettings } from './front.js';
 import { listPathOf } from './instance-list.js';
-import { isSameAddress } from './route-protocol.js';
 
 /** They stand for the program in a declaration, which therefore stays the same when an upgrade moves Reknit or Node.js. */
 const PROGRAMS: Readonly<Record<Front['kind'], string>> = {
@@ -28,13 +27,11 @@ export const isBalancer = ({ command }: Pick<ProcessComponent, 'command'>): bool
 export const componentBehind = ({ command }: ProcessComponent): string | undefined =>
   isFront({ command }) ? (JSON.parse(command[1]!) as FrontSettings).component : undefined;
 
-/** Returns undefined unless both are the same proxy or sentinel, and their commands differ in nothing but the peers. */
-export function gainedPeers(before: ProcessComponent, after: ProcessComponent): FrontSettings['peers'] | undefined {
-  if (!isFront(before) || isBalancer(before) || before.command[0] !== after.command[0]) return undefined;
-  const { peers: known, ...old }: FrontSettings = JSON.parse(before.command[1]!);
-  const { peers, ...next }: FrontSettings = JSON.parse(after.command[1]!);
-  if (JSON.stringify(old) !== JSON.stringify(next)) return undefined;
-  return peers.filter((peer) => !known.some((each) => isSameAddress(each, peer)));
+/** True if both are the same proxy or sentinel, and their commands differ in nothing but the peers. */
+export function differOnlyInPeers(before: ProcessComponent, after: ProcessComponent): boolean {
+  if (!isFront(before) || isBalancer(before) || before.command[0] !== after.command[0]) return false;
+  const [old, next] = [before, after].map(({ command }) => JSON.stringify({ ...JSON.parse(command[1]!), peers: undefined }));
+  return old === next;
 }
 
 export function withProxyProgram(command: readonly string[]): readonly string[] {

@@ -20,6 +20,7 @@ import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import { operatorName } from '../common/operator-name.js';
 import { requireFloorOfExternalAgents } from './floor.js';
+import { requireRecentProxies } from './old-proxies.js';
 import { compareVersions, type Host, type ProgramVersion } from './order.js';
 import {
   isCurrent,
@@ -57,6 +58,8 @@ export async function upgradeMachine(dataDir: string, options: UpgradeOptions): 
     await restartMembers(dataDir, host, own, options);
   };
   const hasMembers = (readAgentConfig(dataDir)?.nodes.length ?? 0) > 0;
+  // With members, the roll checks them, once it knows that the agent is not as old.
+  if (!hasMembers) await requireRecentProxies(dataDir);
   const rolled = hasMembers ? await rollUpgrade({ ...options, changeOnlyHost }) : NOTHING;
   if (rolled.remaining.length > 0) return rolled;
   // The members tell an older agent only by its level.

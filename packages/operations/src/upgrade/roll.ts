@@ -16,6 +16,7 @@ import { sleep } from '../common/sleep.js';
 import { describeLeftOut } from '../keyspaces/left-out.js';
 import { checkMachine } from './check-machine.js';
 import { requireFloorOfExternalAgents, runningIn, whyNoRollingUpgrade } from './floor.js';
+import { requireRecentProxies } from './old-proxies.js';
 import {
   adoptedMemberOf,
   compareVersions,
@@ -84,8 +85,8 @@ export async function hasMembers(): Promise<boolean> {
 
 async function unreachableReason(cluster: FoundCluster): Promise<string | undefined> {
   if (cluster.endpoints.length === 0) return 'this deployment has no members';
-  const client = connectTo(cluster);
-  const members = await readMembers(client, cluster).finally(() => client.close());
+  await using client = connectTo(cluster);
+  const members = await readMembers(client, cluster);
   if (members.some(({ role }) => role !== 'unreachable')) return undefined;
   return `no member answers at ${cluster.endpoints.join(', ')} (${members[0]?.reason})`;
 }
@@ -95,7 +96,11 @@ export async function requireFloor(): Promise<void> {
   const cluster = orElse(() => findCluster(undefined), undefined);
   if (cluster === undefined) return;
   await requireFloorOfExternalAgents(cluster);
-  if (cluster.endpoints.length === 0) return;
+  if (cluster.endpoints.length > 0) await requireFloorOfMembers(cluster);
+  await requireRecentProxies(cluster.dataDir);
+}
+
+async function requireFloorOfMembers(cluster: FoundCluster): Promise<void> {
   await using client = connectTo(cluster);
   await using system = connectTo(cluster, { keyspace: '_system' });
   const now = await survey({ cluster, client, system }).catch(() => undefined);
@@ -122,6 +127,7 @@ async function roll(context: Roll): Promise<Rolled> {
   const refusal = whyNoRollingUpgrade(runningIn(now));
   if (refusal !== undefined) throw refusal;
   refuseNewer(now, own);
+  if (direction === 'forward') await requireRecentProxies(context.cluster.dataDir);
   let record = await readRecord(context, own);
   if (direction === 'back') await refuseFinished(context, now, own, record);
   else record = await withSnapshot(context, now, own, record);

@@ -1,8 +1,11 @@
 // The restarts of the members of one machine. Its agent is new already, and each restart ends as the test says.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { noteOlderCommand } from '@reknit/host/agent';
+import { frontComponentsOf, PATHS_VARIABLE } from '@reknit/proxy';
 import { createNodeProcesses } from '@reknit/runtime/node';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../../tests/support/scratch.js';
 import { scriptedAgent } from '../../../cli/test/scripted-agent.js';
 import { LAYOUT_DEFAULTS, planLayout } from '../../src/cluster/layout/layout.js';
@@ -58,4 +61,26 @@ test('an upgrade names a  reknit up  from before 0.7.0 that still runs, and chan
   vi.mocked(isCurrent).mockReturnValueOnce(false);
   const upgrading = upgradeMachine(dataDir, { release: '9.9.9', onStep: () => undefined });
   await expect(upgrading).rejects.toThrow(new RegExp(`nothing was changed.*older than 0.7.0.*kill -9 ${process.pid} `));
+});
+
+test('an upgrade names the proxies that a version before 0.7.0 has started, and no other process', async () => {
+  const runningWith = async (subject: string, variables: object) => {
+    const child = spawn('sleep', ['600'], { env: { PATH: process.env.PATH, ...variables } });
+    onTestFinished(() => void child.kill());
+    await once(child, 'spawn');
+    return { subject, state: 'living', process: { pid: child.pid } };
+  };
+  const replication = { proxyPort: 5000, routePort: 5001, peers: [] };
+  const components = ['db', 'cache'].flatMap((name) => frontComponentsOf({ name, replication }, undefined));
+  const subjects = [
+    await runningWith('db-proxy-1', {}),
+    await runningWith('cache-proxy-1', { [PATHS_VARIABLE]: 'paths.json' }),
+    await runningWith('web-1', {}),
+  ];
+  const dataDir = join(scratchDirectory(), 'run');
+  await scriptedAgent(dataDir, { settings: { components }, status: { subjects } });
+  const upgrading = upgradeMachine(dataDir, { release: '9.9.9', onStep: () => undefined });
+  await expect(upgrading).rejects.toThrow(
+    /beside db-proxy-1, which a version before 0.7.0.* run {2}reknit restart db-proxy-1 {2}on/,
+  );
 });

@@ -3,7 +3,7 @@
 import { ownValue } from '@reknit/base';
 import { isReplicatedKind } from '@reknit/databases';
 import type { ProcessComponent } from '@reknit/kinds';
-import { gainedPeers } from '@reknit/proxy';
+import { differOnlyInPeers } from '@reknit/proxy';
 import type { ChangedField, DatabaseUpdate } from '@reknit/rollout';
 import { KINDS } from '../kinds/built-in.js';
 import { passwordVariablesOf } from './database-passwords.js';
@@ -95,9 +95,9 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   // It is among the settings of the kind too.
   backup: ignored,
   command: (before, after) =>
-    gainedPeers(before, after) === undefined
-      ? differs('command', 'restart', before.command, after.command)
-      : differs('hosts', 'refresh', before.command, after.command),
+    differOnlyInPeers(before, after)
+      ? differs('hosts', 'refresh', before.command, after.command)
+      : differs('command', 'restart', before.command, after.command),
   unit: whole('unit', 'refresh'),
   container: whole('container', 'refresh'),
   cwd: workingDirectory,

@@ -11,7 +11,6 @@ import type { InstanceSlot } from '@reknit/launch';
 import { keep, PROCESS, readStateFile, recordWith } from '@reknit/linux';
 import type { SubjectNotice } from '@reknit/model';
 import {
-  gainedPeers,
   isBalancer,
   isFront,
   LIST_VARIABLE,
@@ -159,13 +158,11 @@ export class InstanceRegistry {
     const { started, instance } = managed;
     const isSame = started?.process.pid === process.pid && started.process.startTime === process.startTime;
     const envFiles = isSame ? started.envFiles : this.filesOf({ config: instance.envFiles ?? [] });
-    const followsPeers = isSame ? started.followsPeers : read && isFront(managed.component);
     managed.started = {
       process,
       files: read ?? this.filesOf(managed.component),
       envFiles,
       taken: isSame ? started.taken : undefined,
-      ...(followsPeers && { followsPeers }),
     };
     this.#record(managed);
   }
@@ -337,8 +334,6 @@ function fieldDrift(
 ): Pick<InstanceDrift, 'outdatedFields' | 'update'> {
   const fields = changedFields(managed.component, next.component).filter(({ cost }) => cost !== 'refresh');
   if (managed.place.port !== next.place.port) fields.push({ name: 'ports', cost: 'restart' });
-  if (managed.started?.followsPeers !== true && (gainedPeers(managed.component, next.component) ?? []).length > 0)
-    fields.push({ name: 'hosts', cost: 'restart' });
   const outdatedFields = fields.map(({ name }) => name);
   const update = fields.length === 0 ? undefined : databaseUpdate(managed.component, next.component);
   if (update === undefined) return { outdatedFields };

@@ -28,8 +28,6 @@ export interface ManagedInstance extends ExaminedInstance {
     readonly envFiles?: Readonly<Record<string, string>> | undefined;
     /** For a database, what its server has taken from these files. */
     readonly taken?: TakenVariables | undefined;
-    /** It is a proxy or a sentinel that takes up changed peers. One that an older version has started does not. */
-    readonly followsPeers?: boolean | undefined;
   };
   /** The boot id that the detectors are watching. */
   watched: string | undefined;

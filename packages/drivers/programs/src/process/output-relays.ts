@@ -6,10 +6,10 @@
 import { closeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { attempt, type Millis, messageOf } from '@reknit/base';
-import { goneWithin, isOutputPipe, listPids, makePipe, openPipe, readLink, readText } from '@reknit/linux';
+import { environmentOf, goneWithin, isOutputPipe, listPids, makePipe, openPipe, readLink, readText } from '@reknit/linux';
 import { guardedFs } from '@reknit/linux/guarded-fs';
 import type { ProcessIdentity, Runtime, SpawnOptions } from '@reknit/runtime';
-import { RELAY_COMMAND, RELAY_TITLES } from './relay-script.js';
+import { RELAY_COMMAND, RELAY_TITLE, runsOtherScript } from './relay-script.js';
 
 /** A relay ends right after its program, unless a process that has escaped the instance still holds the pipe. */
 const DRAINED_WITHIN_MS: Millis = 1000;
@@ -67,7 +67,7 @@ export class OutputRelays {
     return Promise.race([exited, goneWithin(this.#runtime.clock, DRAINED_WITHIN_MS, () => this.#isGone(relay))]);
   }
 
-  /** Finds the relays that an earlier agent has started, and replaces those that were killed. @returns the pid of each, by subject */
+  /** Finds the relays that an earlier agent has started, and replaces those that were killed or are outdated. @returns their pids by subject */
   review(running: readonly (RelayedLog & { readonly leader: number })[]): ReadonlyMap<string, number> {
     let readers: readonly (readonly [input: string, pid: number])[] | undefined;
     for (const each of running) {
@@ -93,24 +93,28 @@ export class OutputRelays {
 
   #findOrReplace(log: RelayedLog, path: string, readers: readonly number[]): ProcessIdentity | undefined {
     const { processes } = this.#runtime;
-    const endingIn = (word: string): readonly ProcessIdentity[] =>
-      readers
-        .filter((pid) => readText(`/proc/${pid}/cmdline`).split('\0').at(-2) === word)
-        .flatMap((pid) => processes.identify(pid) ?? []);
-    const [shell] = RELAY_TITLES.flatMap(endingIn);
-    if (shell !== undefined) return shell;
-    const relay = this.#replace(log, path);
-    // Two readers would mix up the lines.
-    if (relay !== undefined) for (const orphan of endingIn('cat')) processes.signal(orphan, 'SIGKILL');
+    const endingIn = (word: string): readonly number[] =>
+      readers.filter((pid) => readText(`/proc/${pid}/cmdline`).split('\0').at(-2) === word);
+    const identify = (pids: readonly number[]): readonly ProcessIdentity[] =>
+      pids.flatMap((pid) => processes.identify(pid) ?? []);
+    const outdated = identify(readers.filter((pid) => runsOtherScript(environmentOf(pid))));
+    const [shell] = identify(endingIn(RELAY_TITLE));
+    if (shell !== undefined && outdated.length === 0) return shell;
+    const replaced = outdated.length > 0 ? outdated : identify(endingIn('cat'));
+    const relay = this.#replace(log, path, outdated.length > 0 ? 'outdated' : 'exited');
+    if (relay === undefined) return undefined;
+    // Two readers would mix up the lines. All stop first, because a shell would start its killed child again.
+    for (const signal of ['SIGSTOP', 'SIGKILL'] as const) for (const each of replaced) processes.signal(each, signal);
     return relay;
   }
 
-  #replace(log: RelayedLog, path: string): ProcessIdentity | undefined {
+  #replace(log: RelayedLog, path: string, why: 'exited' | 'outdated'): ProcessIdentity | undefined {
     const pipe = attempt(() => openPipe(path, 'read and write'));
     if (pipe === undefined) return undefined;
     try {
       const { subject } = log;
-      this.#runtime.log.log('warn', `the process that writes the log of ${subject} has exited; starting another`, { subject });
+      const [level, news] = why === 'exited' ? (['warn', 'has exited'] as const) : (['info', 'is of another version'] as const);
+      this.#runtime.log.log(level, `the process that writes the log of ${subject} ${news}; starting another`, { subject });
       return attempt(() => this.#spawnRelay(log, pipe));
     } finally {
       closeSync(pipe);

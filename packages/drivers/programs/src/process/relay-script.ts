@@ -2,9 +2,7 @@
 // No command line names Node.js or Reknit, so that a kill by name leaves them.
 import type { SpawnOptions } from '@reknit/runtime';
 
-const TITLE = 'log writer';
-/** Version 0.6.0 has a second shell around the writer, which comes first. */
-export const RELAY_TITLES: readonly string[] = ['log guard', TITLE];
+export const RELAY_TITLE = 'log writer';
 
 /**
  * `cat` fails on a full disk, and the line that is read after it keeps the loop from spinning. A shell exits when it cannot fork, and
@@ -19,6 +17,10 @@ while :; do $apart cat <&3 & wait $! && exit; [ $? = 137 ] || copy_line || exit;
 
 export const RELAY_COMMAND: Pick<SpawnOptions, 'command' | 'args' | 'env'> = {
   command: '/bin/sh',
-  args: ['-c', 'eval "$LOG_SCRIPT"', TITLE],
+  args: ['-c', 'eval "$LOG_SCRIPT"', RELAY_TITLE],
   env: { LOG_SCRIPT: SCRIPT, PATH: `/usr/bin:/bin:${process.env.PATH ?? ''}`, LC_ALL: 'C' },
 };
+
+/** True if a process with these variables belongs to a relay that another version has started with another script. */
+export const runsOtherScript = (environment: readonly string[]): boolean =>
+  environment.some((entry) => entry.startsWith('LOG_SCRIPT=') && entry !== `LOG_SCRIPT=${SCRIPT}`);

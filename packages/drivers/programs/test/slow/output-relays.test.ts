@@ -1,5 +1,5 @@
 // The logs of programs that open their output again, on real processes.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, rmSync, symlinkSync } from 'node:fs';
 import { LOG_DEFAULTS } from '@reknit/config';
 import { describe, expect, test } from 'vitest';
@@ -84,6 +84,38 @@ describe.runIf(process.platform === 'linux')('a script', () => {
     await expect.poll(() => bench.read(LOG), PATIENCE).toBe(FLOODED);
     bench.driver(declared);
     await relayOf(pid, Object.values(before));
+  });
+
+  test('keeps running and logging when the next agent replaces a relay with another script', async () => {
+    const bench = new DriverBench();
+    const declared = shell(`echo one; ${after('go')}; ${FLOOD}; exec sleep 600`);
+    const driver = bench.doomedDriver(declared);
+    const { pid } = bench.start(driver).process;
+    driver.end();
+    await expect.poll(() => bench.read(LOG), PATIENCE).toBe('one\n');
+    killAtOnce(Object.values(await relayOf(pid)));
+    // As in 0.6.0, a second shell starts the writer again.
+    const LOG_SCRIPT = `[ "$0" = 'log writer' ] && { cat; exit; }; until sh -c 'eval "$LOG_SCRIPT"' 'log writer'; do :; done`;
+    const start = `exec sh -c 'eval "$LOG_SCRIPT"' 'log guard' < /proc/${pid}/fd/1 > /dev/null`;
+    spawn('sh', ['-c', start], { env: { PATH: process.env.PATH, LOG_SCRIPT }, stdio: 'ignore' });
+    const titles = () => relaysOf(pid).map((each) => wordsOf(each).at(-1));
+    await expect.poll(() => titles().sort(), PATIENCE).toEqual(['cat', 'log guard', 'log writer']);
+    const old = relaysOf(pid);
+    bench.driver(declared);
+    await relayOf(pid, old);
+    bench.write('go');
+    await expect.poll(() => bench.read(LOG), PATIENCE).toBe(`one\n${FLOODED}`);
+  });
+
+  test('keeps the relay of an earlier agent that has the same script', async () => {
+    const bench = new DriverBench();
+    const declared = shell('exec sleep 600');
+    const driver = bench.doomedDriver(declared);
+    const { pid } = bench.start(driver).process;
+    driver.end();
+    const before = await relayOf(pid);
+    bench.driver(declared);
+    expect(await relayOf(pid)).toEqual(before);
   });
 
   test('has a relay that a kill of Node.js or Reknit by name does not match', async () => {
