@@ -18,13 +18,15 @@ async function linkedFleet(policy: Partial<Policy> = {}, channel: Partial<PageCh
   const apart = new Set<string>();
   const mute = new Set<string>();
   const heard = new Map<string, { at: number; report: HostEvidence['report'] }>();
-  const network = { travelMs: 0 };
+  /** Without the promises of the others, a host that loses the store fences its instances. */
+  const network = { travelMs: 0, dropsPromises: false };
   let world: World | undefined;
   const announce = (from: string): void => {
     const agent = all?.agents.get(from);
     for (const to of HOSTS) {
       if (!agent?.alive || apart.has(from) !== apart.has(to)) continue;
       const message = { at: world.clock.now(), report: structuredClone(agent.engine.hostReport()) };
+      if (network.dropsPromises && message.report?.hold) message.report.hold.promised = [];
       if (network.travelMs === 0) heard.set(`${from}>${to}`, message);
       else world.clock.after(network.travelMs, () => heard.set(`${from}>${to}`, message));
     }
@@ -126,6 +128,17 @@ describe('a lost store', () => {
     world.cutOff.clear();
     expect(await within(60_000)).toEqual([expect.stringMatching(/^a: resolved store/)]);
     expect(stored(world).filter(({ subject }) => subject === 'store')).toMatchObject([{ phase: { kind: 'resolved' } }]);
+  });
+
+  it('is one page for the fleet and for the service that it ends, if the promises of the hosts do not arrive', async () => {
+    const { world, agents, within, network, loseStore } = await linkedFleet();
+    network.dropsPromises = true;
+    loseStore();
+    expect(await within(20_000)).toEqual([expect.stringMatching(/^a: store/)]);
+    expect(agents.get('b').engine.why().now.join()).toMatch(/the store is down.*web is down/);
+    expect(await within(600_000)).toEqual([]);
+    world.cutOff.clear();
+    expect(await within(60_000)).toEqual([expect.stringMatching(/^a: resolved store/)]);
   });
 
   it('gives no page if it is back within seconds', async () => {
@@ -303,8 +316,12 @@ describe('a service', () => {
   });
 });
 
-it('the incident of a condition can be acknowledged, and stays the only one', async () => {
-  const { agents, within, loseStore } = await linkedFleet();
+it.each([
+  ['alone', false, ['store']],
+  ['beside fenced instances', true, ['fence', 'fence', 'fence', 'store']],
+])('the incident of a condition can be acknowledged %s, and stays the only one', async (_, dropsPromises, incidents) => {
+  const { agents, network, within, loseStore } = await linkedFleet();
+  network.dropsPromises = dropsPromises;
   loseStore();
   await within(20_000);
   const { engine } = agents.get('a');
@@ -313,7 +330,7 @@ it('the incident of a condition can be acknowledged, and stays the only one', as
   ).toMatchObject({ by: 'ada' });
   expect(await within(60_000)).toEqual([]);
   const open = [...agents.values()].flatMap((agent) => agent.engine.status().open);
-  expect(open.map((each) => (isFence(each) ? 'fence' : each.subject)).sort()).toEqual(['store']);
+  expect(open.map((each) => (isFence(each) ? 'fence' : each.subject)).sort()).toEqual(incidents);
 });
 
 async function pagedHost(options: object) {
