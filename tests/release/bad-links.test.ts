@@ -105,7 +105,9 @@ test('a flapping link gives one page, and the primary ends up on a steady host',
   const primaryFrom = async (host: string) =>
     (await fleet.conditions(host)).find(({ id }) => id === 'component/db').roles.find(({ role }) => role === 'primary')?.host;
   const first = await primaryFrom('a');
-  for (let flap = 0; flap < 4; flap++) {
+  // A cut is a second longer than a report stays fresh, so a busy agent may not notice it. The primary leaves once both other hosts
+  // have noticed three. Longer cuts would fence it instead.
+  for (let flap = 0; flap < 4 || (flap < 10 && (await primaryFrom('a')) === first); flap++) {
     const undo = fleet.drop(`from ${addressOf(first)}`, `to ${addressOf(first)}`);
     await sleep(6000);
     undo();
