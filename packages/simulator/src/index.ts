@@ -24,7 +24,7 @@ export {
 } from './checkers/revision-order.js';
 export type { InitialStates, KnownState, LinearizabilityVerdict } from './checkers/verdict.js';
 export type { Coverage } from './cluster/coverage.js';
-export { type ForkOptions, type ForkReport, simulateForks } from './cluster/fork-run.js';
+export type { ForkOptions, ForkReport } from './cluster/fork-run.js';
 export type { RunObserver, SeenMessage, SimulationOptions, SimulationReport } from './cluster/options.js';
 export {
   FAULT_KINDS,
@@ -36,6 +36,7 @@ export {
   WORKLOAD_KINDS,
   type WorkloadKind,
 } from './cluster/plan.js';
+export { simulateForks } from './cluster/random-forks.js';
 export { etcdRepeatsWrite } from './cluster/repeating-call.js';
 export type { SelfHealingOptions, SelfHealingReport } from './cluster/self-healing-cluster.js';
 export { simulateSelfHealing } from './cluster/self-healing-run.js';

@@ -6,19 +6,17 @@
 //   3. the cluster becomes whole by itself, also if its members, its protocol or its shards changed between the snapshots. It may wait
 //      for a person only if a shard moved so often that no disk on the majority's history has any of it.
 import { type Millis, utf8Decode } from '@reknit/base';
+import type { ProtocolName } from '@reknit/consensus';
 import { createRangeRequest, decodeRangeResponse, encodeRangeRequest } from '@reknit/etcd-api';
 import type { Group } from '@reknit/store';
-import {
-  EVERYTHING,
-  SelfHealingCluster,
-  type SelfHealingOptions,
-  type SelfHealingReport,
-  SHARDED,
-} from './self-healing-cluster.js';
+import { EVERYTHING, SelfHealingCluster, type SelfHealingOptions, type SelfHealingReport } from './self-healing-cluster.js';
 import { newestTable, replicasOf } from './sharded/final-shards.js';
 import type { SimulatedMember } from './simulated-member.js';
 
-export interface ForkOptions extends SelfHealingOptions {}
+export interface ForkOptions extends SelfHealingOptions {
+  /** By default the seed draws it. */
+  readonly size?: number;
+}
 
 export interface ForkReport extends SelfHealingReport {
   /** The number of directories that were set aside with a forked history. */
@@ -27,7 +25,6 @@ export interface ForkReport extends SelfHealingReport {
   readonly waitsFor: string | undefined;
 }
 
-const RESTORES = 2;
 const LOOK_EVERY: Millis = 100;
 /** Two members have met once their link has been up for this many looks, which covers a round trip. */
 const MET_AFTER_LOOKS = 2;
@@ -48,116 +45,101 @@ const groupsOf = ({ member }: SimulatedMember): readonly Group[] =>
 
 const usesItsLevel = ({ member }: SimulatedMember): boolean => member?.directory.configuration?.level === member?.level;
 
-/** The same options give the same run. */
-export const simulateForks = (options: ForkOptions): ForkReport => new ForkRun(options).run(options.events ?? RESTORES);
-
-class ForkRun {
-  readonly #cluster: SelfHealingCluster;
+/** The steps from which the random runs and the scripts of tests are made. */
+export class ForkRun {
+  readonly cluster: SelfHealingCluster;
   /** The keys that each directory has applied since the last restore, by its incarnation. */
   readonly #held = new Map<string, Set<string>>();
   /** The incarnations of the directories that must exist for ever. */
   readonly #precious = new Set<string>();
+  readonly #snapshots: (() => void)[] = [];
   #linkedLooks = new Map<string, number>();
+  waitsFor: string | undefined;
 
   constructor(options: ForkOptions) {
-    this.#cluster = new SelfHealingCluster(options, { sizes: [3, 3, 5], checksProtocol: false });
+    const sizes = options.size === undefined ? [3, 3, 5] : [options.size];
+    this.cluster = new SelfHealingCluster(options, { sizes, checksProtocol: false });
   }
 
-  run(restores: number): ForkReport {
-    const cluster = this.#cluster;
-    let waitsFor: string | undefined;
+  /** Founds the cluster, and then plays the scenario. */
+  run(scenario: () => void): ForkReport {
+    const { cluster } = this;
     const report = cluster.run(() => {
       for (const member of cluster.members) member.start();
       cluster.untilWhole();
       cluster.until(() => (cluster.members.every(usesItsLevel) ? undefined : 'the level does not rise'));
-      if (cluster.prng.chance(0.6)) cluster.ask('Keyspaces/Create', { name: SHARDED, shards: 2, id: 'create' });
-      for (let left = restores; left > 0 && waitsFor === undefined; left--) {
-        cluster.untilWhole();
-        const oldestFirst = this.#shuffled();
-        this.#restore(this.#takeSnapshots(oldestFirst), cluster.prng.chance(0.7) ? oldestFirst : this.#shuffled());
-        waitsFor = this.#awaitHealing();
-        this.#judgeData();
-      }
+      scenario();
     });
-    return { ...report, waitsFor, keptForks: cluster.members.flatMap(({ member }) => member?.forks.kept ?? []).length };
+    const keptForks = cluster.members.flatMap(({ member }) => member?.forks.kept ?? []).length;
+    return { ...report, waitsFor: this.waitsFor, keptForks };
   }
 
-  /** Leaders change between the snapshots too, so that the restored members give out the same rounds again. */
-  #takeSnapshots(order: readonly SimulatedMember[]): readonly (() => void)[] {
-    const cluster = this.#cluster;
-    const { prng } = cluster;
-    cluster.isLoaded = true;
-    return order.flatMap((member) => {
-      cluster.pass(prng.tail(cluster.pick([200, 1000])));
-      if (prng.chance(0.4)) {
-        const leader = cluster.members.find(({ leads }) => leads);
-        leader?.kill();
-        leader?.start();
-        cluster.pass(prng.tail(1000));
-      }
-      if (prng.chance(0.2)) this.#reconfigure(member);
-      return prng.chance(0.85) ? [member.takeSnapshot()] : [];
+  addKeyspace(name: string, shards: number): void {
+    this.#change('another keyspace', () => this.cluster.ask('Keyspaces/Create', { name, shards, id: `create ${name}` }));
+  }
+
+  switchTo(protocol: ProtocolName): void {
+    this.#change('another protocol', () => this.cluster.change({ kind: 'switch', protocol }));
+  }
+
+  moveShardsOff({ name, member }: SimulatedMember): void {
+    const { cluster } = this;
+    this.#change('moved shards', () => {
+      cluster.ask('Keyspaces/Drain', { member: name, id: `drain ${cluster.world.now}` });
+      cluster.until(() => ([...member!.replicas].length > 0 ? `${name} is not drained` : undefined));
+      cluster.ask('Keyspaces/Drain', { member: name, cancel: true, id: `cancel ${cluster.world.now}` });
     });
   }
 
-  /** The older snapshots know nothing of this change. */
-  #reconfigure(next: SimulatedMember): void {
-    const cluster = this.#cluster;
-    const changes: Readonly<Record<string, () => void>> = {
-      'another protocol': () => {
-        const now = next.member!.reconfiguration.applied!.protocol;
-        cluster.change({ kind: 'switch', protocol: cluster.pick(['raft', 'paxos', 'zab'].filter((name) => name !== now)) });
-      },
-      'another keyspace': () =>
-        cluster.ask('Keyspaces/Create', { name: `k${cluster.events.length}`, shards: 1, id: `${cluster.world.now}` }),
-      'moved shards': () => {
-        const { name, member } = cluster.pick(cluster.members);
-        const holdsAny = (): boolean => [...member!.replicas].length > 0;
-        if (cluster.size === 3 || !holdsAny()) return;
-        cluster.ask('Keyspaces/Drain', { member: name, id: `drain ${cluster.world.now}` });
-        cluster.until(() => (holdsAny() ? `${name} is not drained` : undefined));
-        cluster.ask('Keyspaces/Drain', { member: name, cancel: true, id: `cancel ${cluster.world.now}` });
-      },
-      'another member': () => {
-        // An earlier snapshot then brings back a member that the later ones know as removed.
-        const replaced = cluster.prng.chance(0.5) ? next : cluster.pick(cluster.members);
-        if (replaced.member!.forks.kept.length > 0) return;
-        replaced.wipe();
-        replaced.start();
-      },
-    };
-    const [name, change] = cluster.pick(Object.entries(changes));
-    cluster.untilWhole();
-    cluster.events.push(name);
-    change();
-    cluster.untilWhole();
-  }
-
-  #restore(snapshots: readonly (() => void)[], starts: readonly SimulatedMember[]): void {
-    const cluster = this.#cluster;
-    const { prng } = cluster;
-    cluster.events.push(`${snapshots.length} of ${cluster.size} disks go back`);
-    // Otherwise the members without a snapshot keep running.
-    if (prng.chance(0.8)) for (const member of cluster.members) member.crash();
-    for (const goBack of snapshots) goBack();
-    this.#held.clear();
-    cluster.isLoaded = prng.chance(0.7);
-    const pause = cluster.pick([0, 1000, 2500]);
-    for (const member of starts) {
+  /** An earlier snapshot then brings back a member that the later ones know as removed. */
+  replace(member: SimulatedMember): void {
+    this.#change('another member', () => {
+      member.wipe();
       member.start();
-      this.#watchFor(pause * prng.next() * 2);
-    }
+    });
+  }
+
+  #change(name: string, change: () => void): void {
+    this.cluster.untilWhole();
+    this.cluster.events.push(name);
+    change();
+    this.cluster.untilWhole();
+  }
+
+  restartLeader(): void {
+    const leader = this.cluster.members.find(({ leads }) => leads);
+    leader?.kill();
+    leader?.start();
+  }
+
+  takeSnapshots(...members: readonly SimulatedMember[]): void {
+    this.#snapshots.push(...members.map((member) => member.takeSnapshot()));
+  }
+
+  /** Cuts the power of each member that has a snapshot, and makes its disk go back. */
+  goBack(others: 'crash' | 'keep running' = 'crash'): void {
+    const { cluster } = this;
+    cluster.events.push(`${this.#snapshots.length} of ${cluster.size} disks go back`);
+    if (others === 'crash') for (const member of cluster.members) member.crash();
+    for (const goBack of this.#snapshots.splice(0)) goBack();
+    this.#held.clear();
+  }
+
+  /** Waits until the cluster has healed, and checks that it has kept the data of forks. */
+  heal(): void {
+    this.waitsFor = this.#awaitHealing();
+    this.#judgeData();
   }
 
   /** Returns what the cluster waits for, or undefined once all members have been whole and equal for some seconds. */
   #awaitHealing(): string | undefined {
-    const cluster = this.#cluster;
-    this.#watchFor(1000);
+    const { cluster } = this;
+    this.watchFor(1000);
     const end = cluster.world.now + HEALS_WITHIN;
     const whyNot = (): string | undefined => cluster.whyNotWhole() ?? this.#whyUnequal();
     for (let well = 0; cluster.world.now < end; well = whyNot() === undefined ? well + 1 : 0) {
       if (well === 4) return undefined;
-      this.#watchFor(500);
+      this.watchFor(500);
       cluster.isLoaded = false;
     }
     const [told] = cluster.members.flatMap(({ member, waitsFor }) => member?.forks.whyUnserved() ?? waitsFor ?? []);
@@ -167,7 +149,7 @@ class ForkRun {
   }
 
   #hasEmptyShard(): boolean {
-    const staying = this.#cluster.members.filter(({ member }) => member?.forks.isLeaving === false);
+    const staying = this.cluster.members.filter(({ member }) => member?.forks.isLeaving === false);
     if (!staying.every(({ member }) => [...member!.groups].every(({ hasLeader }) => hasLeader))) return false;
     const shards = newestTable(staying)?.keyspaces.flatMap((keyspace) => keyspace.shards) ?? [];
     return shards.some((shard) => replicasOf(staying, shard).every(({ addedIn, log }) => addedIn > 0 && log.lastIndex === 0));
@@ -175,16 +157,17 @@ class ForkRun {
 
   #whyUnequal(): string | undefined {
     const seen = new Map<string, string>();
-    for (const group of this.#cluster.members.flatMap(groupsOf)) {
+    for (const group of this.cluster.members.flatMap(groupsOf)) {
       const keys = keysIn(group).join();
       if (!group.hasLeader || (seen.get(group.name) ?? keys) !== keys) return `the replicas of ${group.name} are not alike`;
       seen.set(group.name, keys);
     }
-    return this.#cluster.members.flatMap(({ member }) => member?.forks.whyUnserved() ?? [])[0];
+    return this.cluster.members.flatMap(({ member }) => member?.forks.whyUnserved() ?? [])[0];
   }
 
-  #watchFor(span: Millis): void {
-    const cluster = this.#cluster;
+  /** Lets time pass, and checks meanwhile that members which serve do not differ. */
+  watchFor(span: Millis): void {
+    const { cluster } = this;
     const end = cluster.world.now + span;
     cluster.until(() => {
       this.#look();
@@ -193,9 +176,9 @@ class ForkRun {
   }
 
   #look(): void {
-    const { members, violations } = this.#cluster;
+    const { members, violations } = this.cluster;
     const served = new Map(members.map((each) => [each, this.#servedBy(each)]));
-    this.#cluster.pass(1);
+    this.cluster.pass(1);
     const before = this.#linkedLooks;
     this.#linkedLooks = new Map();
     for (const [at, one] of members.entries())
@@ -234,7 +217,7 @@ class ForkRun {
   }
 
   #judgeData(): void {
-    const { members, violations } = this.#cluster;
+    const { members, violations } = this.cluster;
     const present = new Set(members.flatMap(groupsOf).flatMap(keysIn));
     for (const [incarnation, keys] of this.#held) if ([...keys].some((key) => !present.has(key))) this.#precious.add(incarnation);
     const kept = members.flatMap(({ machine, up }) => {
@@ -247,10 +230,5 @@ class ForkRun {
     for (const incarnation of this.#precious)
       if (!kept.some((identity) => identity.includes(incarnation)))
         violations.push(`the directory ${incarnation} had keys that the cluster lacks, and is not kept`);
-  }
-
-  #shuffled(): readonly SimulatedMember[] {
-    const left = [...this.#cluster.members];
-    return this.#cluster.members.flatMap(() => left.splice(this.#cluster.prng.below(left.length), 1));
   }
 }
