@@ -8,8 +8,8 @@ import { RELEASES } from '../support/releases.ts';
 import { Sandbox } from './sandbox.ts';
 import { dataFile, type FrozenSet, isInStateFiles, pack, SETS } from './sets.ts';
 
-/** What would tell the machine on which a set was made. */
-const PRIVATE = [fileURLToPath(new URL('../..', import.meta.url)), `${tmpdir()}/reknit-frozen`, `@${hostname()}`];
+/** What would tell the machine on which a set was made. A short host name alone occurs by chance in compressed files. */
+const PRIVATE = [fileURLToPath(new URL('../..', import.meta.url)), `${tmpdir()}/reknit-frozen`, `root@${hostname()}`];
 
 /** JSON with one line for each element of a list. */
 function format(value: unknown, indent: string = ''): string {

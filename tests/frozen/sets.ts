@@ -9,7 +9,7 @@ import { levelOfRelease, RELEASES, type Version } from '../support/releases.ts';
 export interface FrozenSet {
   readonly name: string;
   /** README.md describes each. */
-  readonly shape: 'machine' | 'fleet' | 'postgres' | 'typed-values';
+  readonly shape: 'machine' | 'fleet' | 'postgres' | 'postgres-backup' | 'typed-values';
   /** The release that has created the data. It decides their level, and which features they use. */
   readonly creator: Version;
   /** The release that has written last. Nobody has finished the upgrade to it. */
@@ -32,8 +32,12 @@ export const UNFINISHED_FLEETS: readonly FrozenSet[] = (['early 0.1.0', '0.3.0',
 export const POSTGRES: readonly FrozenSet[] = VERSIONS.slice(VERSIONS.indexOf('0.2.0')).map((version) =>
   setOf('postgres', version),
 );
+/** Backups of PostgreSQL came with 0.3.0, and their histories with 0.4.0. The later releases write them as that one does. */
+export const POSTGRES_BACKUPS: readonly FrozenSet[] = (['0.3.0', '0.4.0'] as const).map((version) =>
+  setOf('postgres-backup', version),
+);
 export const TYPED_VALUES: FrozenSet = setOf('typed-values', '0.6.0');
-export const SETS: readonly FrozenSet[] = [...MACHINES, ...UNFINISHED_FLEETS, ...POSTGRES, TYPED_VALUES];
+export const SETS: readonly FrozenSet[] = [...MACHINES, ...UNFINISHED_FLEETS, ...POSTGRES, ...POSTGRES_BACKUPS, TYPED_VALUES];
 
 export const dataFile = (name: string): string => fileURLToPath(new URL(`data/${name}`, import.meta.url));
 

@@ -20,10 +20,11 @@ const binary = (name: string): string =>
 const asPostgres = (name: string, ...words: readonly string[]): Promise<string> =>
   execute('runuser', '-u', 'postgres', '--', binary(name), ...words);
 
-const asClient = (name: string, ...words: readonly string[]): Promise<string> =>
+export const asClient = (name: string, ...words: readonly string[]): Promise<string> =>
   execute('env', `PGPASSWORD=${PASSWORD}`, binary(name), ...words);
 
-const urlOf = (index: number, user: string): string => `postgresql://${user}@127.0.0.1:${PORTS.db + index}/postgres`;
+export const urlOf = (index: number, user: string, database: string = 'postgres'): string =>
+  `postgresql://${user}@127.0.0.1:${PORTS.db + index}/${database}`;
 
 export const sql = (index: number, statement: string, user: string = 'postgres'): Promise<string> =>
   asClient('psql', '-XAtc', statement, urlOf(index, user));
