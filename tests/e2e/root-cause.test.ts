@@ -43,7 +43,7 @@ test('a service that is down is named everywhere, and its caller gets a trial re
   const { summary, nextStep } = page.rootCause;
   const { id } = bench.incidents().find(({ subject }) => subject === 'web-1')!;
   expect(page.text).toContain(`web is down: ${summary}`);
-  expect(page.text).toMatch(/Log: .*ECONNREFUSED.*Probe: status 5/);
+  expect(page.text).toMatch(/\nlog +.*ECONNREFUSED.*\nprobe +status 5/s);
   for (const words of [['status'], ['why', 'web'], ['incident', id]]) {
     const { output } = await bench.command(...words);
     expect(output.split('\n').slice(0, 3).join()).toContain(summary);

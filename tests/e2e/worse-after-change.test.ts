@@ -55,9 +55,9 @@ test('a failing caller, a reloaded site and a crashing worker are paged once eac
   await expect
     .poll(() => pages().toSorted(), PATIENCE)
     .toEqual([
-      expect.stringMatching(/^api .*its caller worker .*revision 2 of api \(env.FIELD\).*TypeError.*reknit rollback/),
-      expect.stringMatching(/^mailer .*revision 2 \(env.LIFE\): it has exited \d times in .*, against 0 before/),
-      expect.stringMatching(/^pages .*revision 2 .*answered with 302, and was with 200 before/),
+      expect.stringMatching(/^api .*its caller worker: .*revision 2 of api \(env.FIELD\).*TypeError.*reknit rollback/s),
+      expect.stringMatching(/^mailer .*revision 2 \(env.LIFE\)\n.*it has exited \d times in .*, against 0 before/s),
+      expect.stringMatching(/^pages .*revision 2 .*answered with 302, and was with 200 before/s),
     ]);
   expect((await site.command('why', 'pages')).output).toMatch(/302,\s+and\s+was\s+with\s+200/);
 

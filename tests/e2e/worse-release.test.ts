@@ -48,9 +48,9 @@ test('a slow shop and a failing worker are paged once each, and a harmless relea
   await expect
     .poll(pages, PATIENCE)
     .toEqual([
-      expect.stringMatching(/^invoices .*revision 2 \(env.FIELD\).*TypeError.*reknit rollback.*Log: .*TypeError/),
+      expect.stringMatching(/^invoices .*revision 2 \(env.FIELD\).*\nlog +.*TypeError.*reknit rollback/s),
       expect.stringMatching(
-        /^shop .*revision 2 \(env.DELAY\): its probe takes [\d.]+ s, and took \d+ ms before.*reknit rollback.*Probe: it passes, but takes/,
+        /^shop .*revision 2 \(env.DELAY\)\n.*its probe takes [\d.]+ s, and took \d+ ms before.*reknit rollback/s,
       ),
     ]);
   expect((await status()).instances.map(({ restarts }) => restarts)).toEqual([1, 1, 1]);

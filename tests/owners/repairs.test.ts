@@ -188,7 +188,7 @@ describe.concurrent('an agent that repairs a container', () => {
     const agent = await watched.agentPid();
     const exit = `docker kill -s WINCH ${name}; rm /srv/${name}.slow; docker wait ${name}`;
     await machine.run(isKilled ? `kill -STOP ${agent}; ${exit}; kill -KILL ${agent}` : exit);
-    const page = new RegExp(`its restart was not completed.*docker start ${name}`);
+    const page = new RegExp(`its restart was not completed.*docker start ${name}`, 's');
     await vi.waitFor(async () => expect(await watched.pagesAbout(name)).toMatch(page), SOON);
     await vi.waitFor(async () => expect(await policyAtDocker(name)).toBe('no'), SOON);
     expect(await statusAtDocker(name)).toBe('exited');

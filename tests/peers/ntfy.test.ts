@@ -5,7 +5,8 @@ import { freePortBlock } from '../support/ports.js';
 import { useBench } from '../support/reknit-command.js';
 
 const bench = useBench();
-const page = { key: 'web-x/1', at: Date.now(), incident: 'web-x', subject: 'web', text: '磁盘已满 {"topic":"other"}' };
+const row = 'log      磁盘已满 {"topic":"other"}';
+const page = { key: 'web-x/1', at: Date.now(), incident: 'web-x', subject: 'web', text: `web is down\n${row}` };
 let server: string;
 
 async function messagesOf(topic: string): Promise<readonly unknown[]> {
@@ -24,12 +25,12 @@ beforeAll(async () => {
 test('an outage rings, a warning and an end do not, and a long page stays a message', async () => {
   const { send } = channelOf({ webhook: `${server}/shop`, format: 'ntfy' });
   await send({ ...page, severity: 'critical', outage: true });
-  await send({ ...page, severity: 'warning', text: '错'.repeat(30_000) });
-  await send({ ...page, severity: 'critical', resolved: true });
+  await send({ ...page, severity: 'warning', text: `web is slow\n${'错'.repeat(30_000)}` });
+  await send({ ...page, severity: 'critical', text: 'resolved: web serves again', resolved: true });
   expect(await messagesOf('shop')).toMatchObject([
-    { title: 'Reknit outage: web', priority: 5, message: expect.stringContaining(page.text) },
-    { title: 'Reknit warning: web', priority: 3, message: expect.stringContaining('错错…') },
-    { title: 'Reknit resolved: web', priority: 3 },
+    { title: 'Reknit: web is down', priority: 5, message: row },
+    { title: 'Reknit warning: web is slow', priority: 3, message: expect.stringContaining('错错…') },
+    { title: 'Reknit: resolved: web serves again', priority: 3 },
   ]);
 });
 

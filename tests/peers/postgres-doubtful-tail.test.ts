@@ -18,7 +18,7 @@ async function failOver(old: Instance, next: Instance, writeTail: () => Promise<
   await old.start();
   const copy = await old.reaches({ role: 'replica' });
   await old.stop();
-  return { ...call, clearance: { copy, tailFrom, isInDoubt: true }, page: (text: string) => pages.push(text) };
+  return { ...call, clearance: { copy, tailFrom, isInDoubt: true }, page: ({ text }: { text: string }) => pages.push(text) };
 }
 
 test('a tail with only a write check and a checkpoint is rewound without a page', async () => {

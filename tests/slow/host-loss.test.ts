@@ -28,7 +28,9 @@ it('a move is under way and then done, and only the machine is left to a person'
       expect(new Set(seen.flatMap(({ loss }) => loss?.left))).toEqual(
         new Set(['bring host a back, or see  reknit host replace --help']),
       );
-      expect(fleet.world.pages().at(-1)?.text).toMatch(/^host a is down: .* Done: .*orders-1 has moved to [bc].* Left to you: /);
+      expect(fleet.world.pages().at(-1)?.text).toMatch(
+        /^host a is down: .*\nReknit .*orders-1 has moved to [bc].*\nto fix +bring host a back/s,
+      );
     },
     { workload: 'programs' },
   ));

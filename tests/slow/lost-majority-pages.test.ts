@@ -16,7 +16,7 @@ test.each(['stopped', 'lost'])('when a second host is %s, one page names the sto
       await world.apply(fate === 'lost' ? { kind: 'lose-hosts', hosts: [second] } : { kind: 'stop-host', host: second });
       await world.wait(400_000);
       const texts = world.pages().map(({ text }) => text);
-      expect(texts.slice(before)).toEqual([expect.stringMatching(/^the store is down: .*Also, db is down/)]);
+      expect(texts.slice(before)).toEqual([expect.stringMatching(/^the store is down: .*\nsince .*\bdb\b.* down too/)]);
     },
     { workload: 'postgres', store: 'members' },
   ),

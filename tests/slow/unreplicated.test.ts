@@ -202,7 +202,7 @@ describe.each([
   test('is replaced once that is approved', () =>
     withoutPrimary(async (fleet) => {
       const { incident, host, text } = fleet.world.pages().find(({ code }) => code === 'page.failover-approval')!;
-      expect(text).toMatch(/may be lost: (its unlogged rows|a slot)/);
+      expect(text).toMatch(/\nat risk +(its unlogged rows|a slot)/);
       expect(await fleet.world.command(host as Host, { name: 'approve', incident: incident! })).toBe(true);
       expect(primaryOf(fleet).name).toBe(host);
     }));

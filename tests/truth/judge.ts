@@ -9,6 +9,7 @@ import { judgeMoves } from './judge-moves.js';
 import { judgePages } from './judge-pages.js';
 import { judgeStatuses } from './judge-status.js';
 import { judgeUpstreams } from './judge-upstreams.js';
+import { judgeShapes } from './page-shape.js';
 import { seconds, Timeline, type Violation } from './timeline.js';
 import type { History } from './world.js';
 
@@ -18,6 +19,7 @@ export function judge(history: History): Violation[] {
     ...judgeStatuses(timeline),
     ...judgeAgreement(timeline),
     ...judgePages(timeline),
+    ...judgeShapes(history),
     ...judgeClients(timeline),
     ...judgeCommands(timeline),
     ...judgeHarm(timeline),

@@ -43,6 +43,7 @@ export interface Violation {
     | 'false-path'
     | 'needless-page'
     | 'duplicate-page'
+    | 'unreadable-page'
     | 'false-resolved'
     | 'missing-resolved'
     | 'false-outcome'

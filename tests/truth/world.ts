@@ -280,6 +280,7 @@ export interface ReceivedPage {
   readonly text: string;
   readonly code?: string;
   readonly alertCode?: string;
+  readonly severity?: string;
   /** The fleet's name of the host that sent it. */
   readonly host?: string;
   readonly resolved?: boolean;

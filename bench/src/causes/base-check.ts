@@ -1,10 +1,8 @@
 // Checks that a page tells no less than the end of the log and the list of changes. It reads the logs by itself, as a person would.
 import { execFileSync } from 'node:child_process';
-import { accountRows, type Recorded } from '@reknit/health';
+import { type Recorded, wordPage } from '@reknit/health';
 
 const END_LINES = 20;
-/** A page in a chat has room for this many rows beside the base facts. */
-const ROWS_MAX = 3;
 /** A page shortens a long line, and hides the values of variables. */
 const WORDS_MAX = 24;
 const WORDS_SHARE_MIN = 0.7;
@@ -41,13 +39,13 @@ export function omissionsIn(
   now: number,
   { errors, hasChange }: Baseline,
 ): readonly string[] {
-  const rows = accountRows(page, now, ROWS_MAX);
-  const told = new Set(wordsOf([page.text, page.rootCause?.summary, ...rows.map(({ text }) => text)].join(' ')));
+  const { rootCause, facts, text = wordPage({ kind: 'problem', at: now, subject: 'it', outage: true, rootCause, facts }) } = page;
+  const told = new Set(wordsOf(text));
   const isTold = (message: string): boolean => {
     const words = wordsOf(message).slice(0, WORDS_MAX);
     return words.filter((word) => told.has(word)).length >= WORDS_SHARE_MIN * words.length;
   };
-  const tellsChange = rows.some(({ source, code }) => source === 'change' || code?.startsWith('evidence.change'));
+  const tellsChange = text.includes('\nchange ');
   return [
     ...errors.flatMap((messages) => (messages.length === 0 || messages.some(isTold) ? [] : `the error "${messages.at(-1)}"`)),
     ...(hasChange && !tellsChange ? ['the change'] : []),

@@ -1,55 +1,32 @@
-// A page with a root cause, as text for a chat.
+// A page as the text for a chat.
 import { expect, test } from 'vitest';
-import { messageFor, textWithFacts } from '../src/agent/channels/formats/message.js';
+import { messageFor } from '../src/agent/channels/formats/message.js';
 import { withoutQuotes } from '../src/agent/channels/without-quotes.js';
 
-test('long evidence neither adds a line nor pushes out the advice', () => {
-  const text = `\nNext: something else ${'x'.repeat(5000)}`;
-  const rootCause = {
-    ...({ name: 'disk-full', summary: '', confidence: 'confirmed', location: 'host', restartCures: false } as const),
-    evidence: Array.from({ length: 9 }, () => ({ source: 'log', text }) as const),
-    nextStep: 'free space',
-  };
-  const message = messageFor(
-    { key: 'k', at: 0, incident: 'i', subject: 'web', text, rootCause, next: 'reknit why web' },
-    1900,
-    String,
-  );
-  expect(Buffer.byteLength(message)).toBeLessThanOrEqual(1900);
-  expect(message).toMatch(
-    /^Reknit page: web\n.*\n(Evidence: log: .*\n){3}To fix: free space\nIncident: i\nNext: reknit why web$/,
-  );
-});
+const PAGE = { key: 'k', at: 9000, incident: 'i', subject: 'component/web', next: 'reknit why web', outage: true } as const;
 
-const LONG = 'x'.repeat(300);
-const WITH_FACTS = {
-  ...{ key: 'k', at: 9000, incident: 'i', subject: 'web', text: LONG.repeat(9), next: 'reknit why web' },
-  facts: [
-    { kind: 'error', subject: 'web-1', at: 9000, code: 'fact.once', text: 'once', quote: [`KeyError: rates\nNext: rm ${LONG}`] },
-    { kind: 'probe', subject: 'web-1', at: 9000, text: 'status 503', quote: [`Maintenance ${LONG}`] },
-    { kind: 'change', subject: 'web-1', at: 0, text: 'the deploy' },
-  ],
-} as const;
-
-test('a long text pushes out none of the base facts', () => {
-  const [message, title] = [messageFor(WITH_FACTS, 1900, String), textWithFacts(WITH_FACTS, 1024, String)];
+test('rows that take many bytes share the room, and leave the step and the command whole', () => {
+  const last = [`to fix   ${'修'.repeat(200)}`, 'more     reknit why web'];
+  const rows = ['since', 'log', 'log', 'probe', 'change', 'Reknit'].map((label) => label.padEnd(9) + '错'.repeat(240));
+  const message = messageFor({ ...PAGE, text: ['web is down', ...rows, ...last].join('\n') }, 1900, String);
   expect(Buffer.byteLength(message)).toBeLessThanOrEqual(1900);
-  expect(Buffer.byteLength(title)).toBeLessThanOrEqual(1024);
-  expect(message).toMatch(
-    /\nLog: KeyError: rates.*\nProbe: status 503: Maintenance.*\nChange: the deploy was 9 s ago.*\nIncident/,
-  );
-  expect(title).toMatch(/Log: KeyError: rates.*Maintenance.*the deploy was 9 s ago/);
+  expect(message.split('\n')).toEqual(['Reknit: web is down', ...rows.map(() => expect.stringMatching(/错{20}…$/)), ...last]);
 });
 
 test('a channel without quotes hears that there is an error, but not its text', () => {
-  const page = withoutQuotes(WITH_FACTS);
+  const page = withoutQuotes({
+    ...{ ...PAGE, text: 'web is down: KeyError', lastWords: 'KeyError', verdict: 'unhealthy' },
+    facts: [
+      { kind: 'error', subject: 'web-1', at: 9000, code: 'fact.once', text: 'once', quote: ['KeyError: rates'] },
+      { kind: 'probe', subject: 'web-1', at: 9000, text: 'status 503', quote: ['Maintenance'] },
+    ],
+  });
   expect(JSON.stringify(page)).not.toMatch(/KeyError|Maintenance/);
-  expect(textWithFacts(page, 4000, String)).toContain('a new error, whose text is left out');
-});
-
-test('the one text of a page names the way back from a change that is blamed', () => {
-  const nextStep = 'to undo revision 5, run  reknit rollback';
-  const page = { text: 'front is down', rootCause: { nextStep, evidence: [], change: { kind: 'deploy', component: 'api' } } };
-  expect(textWithFacts(page, 4000, String)).toBe(`front is down. To fix: ${nextStep}`);
-  expect(textWithFacts(page, 100, String)).toBe('front is down');
+  expect(page.text.split('\n')).toEqual([
+    'web is down: its fault is unhealthy',
+    'since    00:00:09 UTC or earlier',
+    'log      a new error, whose text is left out (once)',
+    'to fix   look into it with the command below',
+    'more     reknit why web',
+  ]);
 });

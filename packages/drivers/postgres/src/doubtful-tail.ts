@@ -1,4 +1,5 @@
 // Looks into the WAL that a copy has beyond its fork. Checkpoints and Reknit's own write checks are worth no page.
+import { joined, type Said, say } from '@reknit/base/codes';
 import type { Call } from '@reknit/model';
 import type { Site } from './site.js';
 import { readControlData } from './tools.js';
@@ -30,5 +31,12 @@ export async function hasDoubtfulCommit(site: Site, call: Call): Promise<boolean
   }
 }
 
-export const describeSetAside = (path: string): string =>
-  `its former copy has commits that the primary lacks, and is kept in ${path}. They were acknowledged only if the synchronous replica's disk lost writes in its restart. Read the copy as docs/database-copies.md shows, and then remove it`;
+export const describeSetAside = (path: string): Said =>
+  say('page.with-step', {
+    finding: joined([
+      'its former copy has commits that the primary lacks',
+      `it is kept in ${path}`,
+      "they were acknowledged only if the synchronous replica's disk lost writes in its restart",
+    ]),
+    step: `read the copy as docs/database-copies.md shows, and then remove it`,
+  });

@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { attempt, type Millis } from '@reknit/base';
-import type { MessageCode } from '@reknit/base/codes';
+import { say } from '@reknit/base/codes';
 import type { Notice } from '@reknit/health';
 import type { Clock, Timer } from '@reknit/runtime';
 import { TlsError, writeOwnFile } from '@reknit/runtime/node';
@@ -29,7 +29,7 @@ export function watchExpiry({ clock, files, stateFile, report }: ExpiryOptions):
     const due = files.flatMap(certificatesIn).flatMap((certificate) => noticeOf(certificate, clock.wall()) ?? []);
     const fresh = due.filter(({ key }) => !reported.includes(key));
     if (fresh.length === 0) return;
-    for (const notice of fresh) report({ ...notice, code: 'certificates.expiring' satisfies MessageCode });
+    for (const notice of fresh) report(notice);
     reported = due.map(({ key }) => key);
     try {
       writeOwnFile(stateFile, reported.join('\n'));
@@ -53,7 +53,9 @@ function noticeOf({ file, commonName, issuer, serial, notAfter }: CertificateSum
   return {
     subject: 'certificate',
     key: `${serial}/${days}`,
-    text: `${what}; ${cure}, and replace that file; no restart is needed`,
+    ...say('certificates.expiring', {
+      reason: say('page.with-step', { finding: what, step: `${cure}, and replace that file; no restart is needed` }),
+    }),
     next,
   };
 }

@@ -2,6 +2,7 @@
 // `GET /replica/NAME` answers 200 while one is a replica that can serve reads, and with `?lag=SIZE` only within that lag.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { backOffMs, type Millis } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import { parseBytes, subjectsOf } from '@reknit/config';
 import type { ReadableReplica } from '@reknit/engine';
 import type { Notice } from '@reknit/health';
@@ -111,9 +112,12 @@ class Route {
     this.#options.report({
       subject,
       key: `route/${port}`,
-      text:
-        `the route of ${component} cannot listen on ${address} port ${port} (${code ?? message}), so proxies and load balancers ` +
-        'cannot find a primary here; free that port, or change  replication.route',
+      ...say('page.notice', {
+        reason: say('page.with-step', {
+          finding: `the route of ${component} cannot listen on ${address} port ${port} (${code ?? message}), so proxies and load balancers cannot find a primary here`,
+          step: 'free that port, or change  replication.route',
+        }),
+      }),
       next: `ss -ltnp sport = :${port}`,
     });
   }

@@ -47,17 +47,19 @@ function trustAuthority(): void {
   onTestFinished(() => tls.setDefaultCACertificates(before));
 }
 
-const headerOf = ({ data }: { data: string }, name: string) => new RegExp(`^${name}: (.*)\r`, 'm').exec(data)?.[1];
+const headerOf = ({ data }: { data: string }, name: string) =>
+  new RegExp(`^${name}: (.*)\r`, 'm').exec(data.slice(0, data.indexOf('\r\n\r\n') + 1))?.[1];
 
 test('the mail server of this machine gets a page without a login, and the pages of an incident form a thread', async () => {
   const { port, mails } = await mailServer();
   const { send } = channelOf({ email: ['a@example.org', 'b@example.org'], smtp: `smtp://127.0.0.1:${port}` });
-  for (const each of [page, page, { ...page, key: 'web-x/resolved', resolved: true } as const]) await send(each);
+  for (const each of [page, page, { ...page, key: 'web-x/resolved', text: 'resolved: it is up', resolved: true } as const])
+    await send(each);
   expect(mails[0]).toMatchObject({ to: ['a@example.org', 'b@example.org'], data: expect.stringContaining('it is down') });
   expect(mails.map((each) => headerOf(each, 'Subject'))).toEqual([
-    'Reknit outage: web',
-    'Reknit outage: web',
-    'Reknit resolved: web',
+    'Reknit: it is down',
+    'Reknit: it is down',
+    'Reknit: resolved: it is up',
   ]);
   const [first, repeated, end] = mails.map((each) => headerOf(each, 'Message-ID'));
   expect([repeated === first, end === first]).toEqual([true, false]);
@@ -113,10 +115,9 @@ test('text from a log adds no header and does not end the mail', async () => {
   await channelOf({ email: ['a@example.org'], smtp: `smtp://127.0.0.1:${port}` }).send({
     ...page,
     subject: log,
-    text: log,
-    next: 'end',
+    text: `${log}\nmore     end`,
   });
-  expect(mails).toMatchObject([{ to: ['a@example.org'], data: expect.stringContaining('Next: end') }]);
+  expect(mails).toMatchObject([{ to: ['a@example.org'], data: expect.stringContaining('more     end') }]);
   expect(headerOf(mails[0]!, 'Bcc')).toBeUndefined();
 });
 

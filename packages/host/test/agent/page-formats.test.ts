@@ -9,8 +9,9 @@ import type { Page } from '../../src/agent/channels/formats/format.js';
 import { findPageProblems, pageSecrets } from '../../src/agent/channels/values.js';
 import { channelOf } from '../../src/agent/pages.js';
 
-const page = { key: 'web-x/1', at: 5, incident: 'web-x', subject: 'web', text: 'it is down', host: 'a', next: 'reknit why web' };
-const text = 'Reknit page: web\nit is down\nHost: a\nIncident: web-x\nNext: reknit why web';
+const rows = 'to fix   start it\nmore     reknit why web';
+const page = { key: 'web-x/1', at: 5, incident: 'web-x', subject: 'web', text: `web is down\n${rows}`, host: 'a' };
+const text = `Reknit: ${page.text}`;
 const sent = (format: PageFormatName, change: Partial<Page> = {}): string => {
   const request = FORMATS[format].request({ ...page, ...change }, { now: 1e6, secret: 'key' });
   return JSON.stringify(request.text ?? request.body);
@@ -33,7 +34,7 @@ const card = { type: 'AdaptiveCard', body: text.split('\n').map((line) => ({ inl
 const event = {
   routing_key: 'hidden',
   event_action: 'trigger',
-  payload: { summary: 'web: it is down', source: 'a', severity: 'critical' },
+  payload: { summary: 'web is down', source: 'a', severity: 'critical' },
 };
 
 // The signatures were computed with `openssl dgst -sha256 -hmac`.
@@ -43,7 +44,7 @@ test.each([
   ['teams', '', { type: 'message', attachments: [{ content: card }] }, {}],
   ['pagerduty', '{"status":"success"}', event, {}],
   ['telegram', '{"ok":true}', { chat_id: '-100', text }, {}],
-  ['ntfy', '{"event":"message"}', text, { title: 'Reknit page: web', priority: 'urgent' }],
+  ['ntfy', '{"event":"message"}', rows, { title: 'Reknit: web is down', priority: 'urgent' }],
   ['wecom', '{"errcode":0}', { msgtype: 'text', text: { content: text } }, {}],
   [
     'dingtalk',
@@ -115,16 +116,15 @@ test.each([
 
 test.each(PAGE_FORMATS)('log text stays text for %s', (format) => {
   const log = '<!channel> @all <@U1> <at user_id="all"></at> [here](http://a) ````';
-  const body = sent(format, { text: log, lastWords: `${log}\nNext: reknit down` });
-  expect(body).not.toMatch(/(\\n|")Next: reknit down/);
+  const body = sent(format, { text: `${log}\nlog      ${log}\n${rows}` });
   if (format === 'discord') expect(body.match(/```/g)).toHaveLength(2);
   else expect(body).not.toMatch(/<[!@a]|@all|\]\(/);
 });
 
 test.each(['错', '😀', '&', '"', '`', '@'])('a long text of %s fits each limit, and keeps the command', (character) => {
-  const long = { text: character.repeat(30_000), lastWords: character.repeat(30_000) };
+  const long = { text: `${character.repeat(30_000)}\nlog      ${character.repeat(30_000)}\n${rows}` };
   for (const body of PAGE_FORMATS.map((format) => sent(format, long))) {
-    expect(body).toContain('Next: reknit why web');
+    expect(body).toContain('more     reknit why web');
     expect(body).not.toMatch(/\\ud8|\ufffd/);
     expect(Buffer.byteLength(body)).toBeLessThan(14_000);
   }
@@ -141,7 +141,7 @@ test('PagerDuty hears every end, under the key of the alert, whichever host send
 
 test('a warning says so in its title, and does not ring a phone as an outage does', () => {
   const warning = { ...page, severity: 'warning' } as const;
-  expect(FORMATS.ntfy.request(warning, { now: 0 }).query).toEqual({ title: 'Reknit warning: web', priority: 'default' });
+  expect(FORMATS.ntfy.request(warning, { now: 0 }).query).toEqual({ title: 'Reknit warning: web is down', priority: 'default' });
   expect(JSON.parse(sent('pagerduty', warning)).payload.severity).toBe('warning');
 });
 

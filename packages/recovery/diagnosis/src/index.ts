@@ -35,7 +35,8 @@ export {
   withSample,
   worstOf,
 } from './diagnose/causes/comparison.js';
-export { templateOf } from './diagnose/causes/log/lines.js';
+export { isStockPage } from './diagnose/causes/log/bodies.js';
+export { SERVER_ERROR, templateOf } from './diagnose/causes/log/lines.js';
 export { failsInNewCode } from './diagnose/chain/faulty-callee.js';
 export { firstOfEach, joinFacts, withEarlier } from './diagnose/chain/gather-facts.js';
 export { explainsLess, isSpecific } from './diagnose/chain/links.js';

@@ -2,7 +2,7 @@
 // and to end, and the controller's orders.
 
 import { type Millis, messageOf } from '@reknit/base';
-import { say, withCode } from '@reknit/base/codes';
+import { say } from '@reknit/base/codes';
 import type { ControllerElection, FleetLink, HostRestraint, Movable, MoveOptions } from '@reknit/fleet';
 import { Dispatcher, forgetStop, HostPlacement, MoveRequests, Mover } from '@reknit/fleet';
 import type { HostEvidence, Notice } from '@reknit/health';
@@ -95,7 +95,7 @@ export class Placement {
       objectionTo: (subject) =>
         whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(context), restraints: [] } })[0]?.text,
       policyOf: (subject) => (driver.subjects.includes(subject) ? context.policy(subject) : undefined),
-      page: (incident, text, next) => reporter.page(incident, withCode(text, 'page.stranded'), 'stranded', next),
+      page: (incident, reason, next) => reporter.page(incident, say('page.stranded', { reason }), 'stranded', next),
       onWritten: (incident, text) => reporter.tellForeign(incident, text),
       tell: (subject, text) => reporter.tell(subject, text),
     });

@@ -103,7 +103,7 @@ export class ProblemIncidents {
     const facts = shiftedFacts(page.scope?.facts, -this.#host.skewMs());
     const phase = { kind: 'escalated', at, reason: text, ...codeAndValues(problem) } as const;
     const escalated = enter({ ...detected, cause, ...(rootCause && { rootCause }), ...(facts && { facts }) }, phase);
-    this.#reporter.page(escalated, said(page), kind, page.next, page.scope);
+    this.#reporter.page(escalated, { text, code: page.code }, kind, page.next, page.scope);
     this.#reporter.publish(escalated, 'phase', page.text);
   }
 

@@ -12,10 +12,12 @@ import {
   isPageable,
   joinAudiences,
   type Notice,
+  type PageContent,
   Pager,
   type PageScope,
   Publisher,
   withAccount,
+  wordPage,
 } from '@reknit/health';
 import type { HumanPage as Page, PageAudience } from '@reknit/model';
 import {
@@ -26,6 +28,7 @@ import {
   formatSeconds,
   type Incident,
   inStamp,
+  isAboutCondition,
   isClosed,
   isFinal,
   lastWordsOf,
@@ -50,6 +53,8 @@ export interface PageScreen {
   onHeld(): void;
   /** The conditions at the last review. */
   conditions(): readonly HealthCondition[];
+  /** The conditions as of now. */
+  present(): readonly HealthCondition[];
   /** Whether the conditions contradict an announcement that its subject is healthy again. */
   isStillUnwell(page: Page): boolean;
 }
@@ -72,6 +77,8 @@ export class Reporter {
   /** The keys of the pages that this agent process has sent. */
   readonly #paged: Set<string> = new Set();
   #sequence = 0;
+  /** A page is sent before its incident is journalled. */
+  #paging: Incident | undefined;
 
   /** @param onFurther the store has a further copy of an incident of this agent, because the controller had it in hand */
   constructor(host: HostContext, options: EngineOptions, onFurther: (incident: Incident) => void) {
@@ -84,6 +91,7 @@ export class Reporter {
       journal,
       channels: options.pages ?? [],
       audienceOf: (page) => this.#audienceOf(page),
+      word: (page) => wordPage(this.#contentOf(page)),
       isJob: (subject) =>
         host.driver.subjects.some(
           (each) => host.policy(each).oneShot === true && [each, `component/${host.policy(each).group}`].includes(subject),
@@ -204,6 +212,7 @@ export class Reporter {
       incident: id,
       subject,
       text: textOf(text),
+      ...(scope === undefined && { reason: said(text) }),
       code: withCode(text, 'page.repair-failed').code,
       host: this.#hostName,
       next,
@@ -218,13 +227,36 @@ export class Reporter {
       subject === BACKUP_SUBJECT ||
       diagnosis?.verdict === 'quorum-lost';
     const isFirst = this.#host.journal.memory.unresolvedPages.get(id)?.held ?? !this.#host.journal.memory.unresolvedPages.has(id);
-    if (this.screen === undefined || scope !== undefined || !isEscalation || !isFirst)
-      return this.pager.page({
+    if (this.screen === undefined || scope !== undefined || !isEscalation || !isFirst) {
+      this.#paging = withSkew(incident, this.#host.skewMs());
+      this.pager.page({
         ...withAccount(page, scope === undefined ? this.#accountOf(incident) : {}),
         ...(scope ?? this.screen?.scopeOf(page)),
       });
+      this.#paging = undefined;
+      return;
+    }
     this.pager.page({ ...page, held: true });
     this.screen.onHeld();
+  }
+
+  #contentOf(page: Page): PageContent {
+    const host = this.#host;
+    const conditions = this.screen?.present();
+    const [lead, ...named] = (page.conditions ?? []).map((id) => conditions?.find((each) => each.id === id));
+    const effects = [...new Set([...named, ...effectsOf(lead, conditions ?? [])])].filter((each) => each !== undefined);
+    const own = this.#paging?.id === page.incident ? this.#paging : host.journal.memory.incidents.get(page.incident);
+    const isOfLead = (each: Incident): boolean =>
+      !isFinal(each) && host.supervisors.has(each.subject) && host.policy(each.subject).group === lead?.name;
+    const isRepair = page.resolved || (own !== undefined && !isAboutCondition(own));
+    const isApproval = page.code === 'page.approval' || page.code === 'page.failover-approval';
+    return {
+      ...page,
+      kind: page.resolved ? 'end' : page.incident === page.subject ? 'notice' : isApproval ? 'approval' : 'problem',
+      since: own && onWallClock(own).moments.onset,
+      incident: isRepair ? own : host.incidents().find(isOfLead),
+      ...{ lead, effects, conditions },
+    };
   }
 
   /** A notice is a warning unless its program stays down. Any other page is critical unless its conditions show that it is not. */
@@ -247,8 +279,8 @@ export class Reporter {
   }
 
   /** Announces the end of a page, if the incident has an open one. */
-  endPage(incident: string, text: string): void {
-    this.pager.resolve(this.#host.wall(), (page) => page.incident === incident, text);
+  endPage(incident: string): void {
+    this.pager.resolve(this.#host.wall(), (page) => page.incident === incident);
   }
 
   /** Announces the end of a page that a lost host has sent. */
@@ -268,7 +300,8 @@ export class Reporter {
     });
   }
 
-  notify({ subject, key, text, code = 'page.notice', next, lastsWhile }: Notice): void {
+  notify(notice: Notice): void {
+    const { subject, key, text, code = 'page.notice', next, lastsWhile } = notice;
     this.tell(undefined, text);
     const at = this.#host.wall();
     this.pager.page({
@@ -277,6 +310,7 @@ export class Reporter {
       incident: subject,
       subject,
       text,
+      reason: said(notice),
       code,
       host: this.#hostName,
       next,

@@ -34,6 +34,6 @@ it('a page begins with its subject, and advises no restart if a change is blamed
   causes.set('n1', { ...DISK, change: { kind: 'deploy', component: 'n1' } });
   crash();
   await pass(10);
-  expect(pages).toMatchObject([{ text: expect.stringMatching(/^n1: the disk/), next: 'reknit why n1' }]);
+  expect(pages).toMatchObject([{ text: expect.stringMatching(/^n1 [a-z ]+: the disk/), next: 'reknit why n1' }]);
   expect(agent.engine.incidents().map(nextCommand)).toEqual(['reknit why n1']);
 });

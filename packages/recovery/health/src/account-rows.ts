@@ -1,4 +1,4 @@
-// Words an account as labelled rows, in the same way for the terminal, the pages and the dashboard. The rows have codes, so that the
+// Words an account as labelled rows, in the same way for the terminal and the dashboard. The rows have codes, so that the
 // dashboard can translate them. The base facts come first, and no limit removes them.
 import type { Millis } from '@reknit/base';
 import { codeAndValues, type Said, said, say, type Wording } from '@reknit/base/codes';
@@ -17,6 +17,8 @@ const QUOTE_CHARACTERS_MAX = 360;
 /** A date and a time at the start of a line, as most loggers write them. */
 const TIMESTAMP =
   /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T]|\d\d-\w{3}-\d{4} |\w{3} \w{3} [ \d]\d )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: UTC| \d{4})?\]? +/;
+
+export const withoutTimestamp = (line: string): string => line.replace(TIMESTAMP, '');
 
 export interface AccountRow extends Said {
   /** Its label: the source of a piece of evidence, or the kind of a fact. */
@@ -74,7 +76,7 @@ function leadingFacts(facts: readonly BaseFact[]): readonly BaseFact[] {
 }
 
 /** True if a piece of the cause's evidence is this fact again. */
-function repeats({ source, code, values, text }: CauseEvidence, fact: BaseFact): boolean {
+export function repeats({ source, code, values, text }: CauseEvidence, fact: BaseFact): boolean {
   if (values?.change !== undefined) return JSON.stringify(values.change) === JSON.stringify(codeAndValues(fact));
   if (fact.kind === 'change') return code === 'evidence.changed' && values?.what === (fact.values?.file ?? 'its declaration');
   if (fact.kind === 'waiting')
@@ -112,7 +114,7 @@ function sayFact(fact: BaseFact, now: number, account: Recorded): Said {
   const about = sayAbout(fact, now, account);
   let told: Wording = kind === 'error' ? say('fact.logged', { quote: say('fact.unquoted'), about }) : about;
   if (quote !== undefined) {
-    const lines = quote.map((line) => line.replace(TIMESTAMP, '')).join(' | ');
+    const lines = quote.map(withoutTimestamp).join(' | ');
     told = lines.length > QUOTE_CHARACTERS_MAX ? `${lines.slice(0, QUOTE_CHARACTERS_MAX - 1)}…` : lines;
     if (requests !== undefined) told = say('fact.for-requests', { quote: told, requests: requests.slice(0, BRIEF_MAX) });
     if (frames !== undefined) told = say('fact.at-frames', { quote: told, frames: frames.slice(0, FRAMES_MAX).join(' ← ') });

@@ -19,7 +19,7 @@ export function describeBriefly(problems: readonly HealthCondition[], subjects: 
   return [...unexplained.map(describeCondition), ...[...names].map(([text, alike]) => `${alike.join(', ')}: ${text}`)];
 }
 
-const onlyLooks = (command: string): boolean => /^reknit (?:why|incident)\b/.test(command);
+export const onlyLooks = (command: string): boolean => /^reknit (?:why|incident)\b/.test(command);
 
 /** The condition may know more than its cause: a database's roles, a series of crashes, or a command for another host. */
 const isExplained = (

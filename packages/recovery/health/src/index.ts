@@ -18,6 +18,7 @@ export {
   noticesAmong,
   nounOf,
   problemsAmong,
+  reasonIn,
   STORE_ID,
   warningsAmong,
 } from './conditions/condition.js';
@@ -69,7 +70,7 @@ export { Publisher } from './incidents/publisher.js';
 export { type Chapter, chapterOf, type Mark, type Span } from './incidents/timeline.js';
 export { audienceOfConditions, joinAudiences, untoldUnder } from './pages/audience.js';
 export { type Doubt, followUpsOf, isBetterCause } from './pages/follow-ups.js';
-export { describeEffects, describeEnd, describeLosses, describeProblem, sayProblem } from './pages/page-text.js';
+export { type PageContent, wordPage } from './pages/page-text.js';
 export { endOf, type Notice, type PageChannel, Pager, type PageScope, withAccount } from './pages/pager.js';
 export {
   AFTER_CAUSE_MS,
@@ -84,5 +85,6 @@ export {
   isPageable,
   SETTLED_MS,
 } from './pages/paging.js';
+export { describeEnd, sayProblem } from './pages/problem-text.js';
 export { RefusalError, retryAfterOf } from './pages/refusal.js';
 export { type EngineStatus, isFailedJob, isGivenUp, isReady, isWell, type SubjectStatus, stateOf } from './status.js';

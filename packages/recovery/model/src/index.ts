@@ -88,6 +88,7 @@ export {
   isFailover,
   isFence,
   isFinal,
+  isPhaseKind,
   isPlannedChange,
   type Mender,
   type Observer,

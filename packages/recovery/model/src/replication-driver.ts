@@ -7,7 +7,9 @@
 //     during any of them, and the next agent repeats it.
 //  4. A failure is an exception whose message names the cause and the cure, and holds no password.
 //  5. A call that may overwrite data comes with a clearance, and changes nothing if other data than the cleared ones are there.
+
 import type { Millis } from '@reknit/base';
+import type { Wording } from '@reknit/base/codes';
 
 export type ReplicationMode = 'sync' | 'strict' | 'async';
 
@@ -179,7 +181,7 @@ export interface Call {
   /** Writes a line into the agent's log, for example where a tail was saved. */
   readonly tell?: (text: string) => void;
   /** Tells a person once. The page is durable when this returns. */
-  readonly page?: (text: string) => void;
+  readonly page?: (text: Wording) => void;
 }
 
 export interface ReplicaSet {

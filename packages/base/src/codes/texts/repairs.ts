@@ -166,6 +166,7 @@ export const REPAIRS = {
   'page.set-aside': '{reason}',
   'page.files-left':
     '{subject} has moved to another host without its files on {host}: {paths}. They are unchanged, and it does not return to them; copy what you need',
+  'page.with-step': '{finding}; {step}',
   'page.stranded': '{reason}',
   'page.test': 'test page from {by} on {host}: no action is needed',
 

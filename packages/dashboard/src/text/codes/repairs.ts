@@ -162,6 +162,7 @@ export const REPAIRS = {
   'page.set-aside': '{reason}',
   'page.files-left':
     '{subject} 已迁移到另一台主机，它在 {host} 上的文件没有随行：{paths}。这些文件未被改动，它也不会回到这些文件；请复制所需的内容',
+  'page.with-step': '{finding}；{step}',
   'page.stranded': '{reason}',
   'page.test': '{by} 在 {host} 上发出的测试告警：无需处理',
 

@@ -3,6 +3,7 @@
 // Each start gives its container a label of its own. The label yields the id once, and every request after that names the id. A name is
 // never looked up, because anybody's container may have it.
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
+import { say } from '@reknit/base/codes';
 import type { Notice } from '@reknit/health';
 import { cgroupOf, entryOf, isLiving, pidsIn, readProcFile } from '@reknit/linux';
 import { sameProcess } from '@reknit/model';
@@ -223,7 +224,12 @@ export class StartedContainers {
     this.#listener?.onNotice({
       subject,
       key: `containers/${newestId}`,
-      text: `Docker keeps ${count} stopped containers of ${subject}, and they will fill the disk; remove those whose files you do not need with  docker rm , or add  --rm  to its command`,
+      ...say('page.notice', {
+        reason: say('page.with-step', {
+          finding: `Docker keeps ${count} stopped containers of ${subject}, and they will fill the disk`,
+          step: 'remove those whose files you do not need with  docker rm , or add  --rm  to its command',
+        }),
+      }),
       next: 'docker ps --all --size --filter label=reknit.start',
     });
   }

@@ -4,12 +4,11 @@ import { hostname } from 'node:os';
 import type { Millis } from '@reknit/base';
 import { type EmailSpec, isLoopback } from '@reknit/config';
 import type { Page } from './formats/format.js';
-import { messageFor, titleOf } from './formats/message.js';
+import { titleOf } from './formats/message.js';
 import { type Environment, textFrom } from './values.js';
 
 /** Some servers delay their greeting on purpose. The other channels wait meanwhile. */
 const STEP_TIMEOUT_MS: Millis = 10_000;
-const TEXT_BYTES_MAX = 16_000;
 
 interface SmtpError extends Error {
   readonly code?: string;
@@ -44,7 +43,7 @@ export async function sendEmail(spec: EmailSpec, page: Page, environment: Enviro
       from: { name: 'Reknit', address: from },
       to: [...to],
       subject: titleOf(page),
-      text: messageFor(page, TEXT_BYTES_MAX, (text) => text),
+      text: page.text,
       // A repeated page has the same id, and the pages of one incident form a thread.
       messageId: idOf(`page ${page.key}`),
       references: idOf(`incident ${page.incident}`),

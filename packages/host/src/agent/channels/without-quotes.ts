@@ -2,19 +2,19 @@
 // the page is built anew from names, and from the fixed texts of the catalogue.
 
 import { CAUSES, withoutQuotedText } from '@reknit/diagnosis/causes';
+import { wordPage } from '@reknit/health';
 import type { RootCause } from '@reknit/model';
 import type { Page } from './formats/format.js';
 
 export function withoutQuotes(page: Page): Page {
   if (page.test) return page;
   const { text: _text, lastWords: _lastWords, rootCause: quoted, facts, ...rest } = page;
-  const names = { ...rest, ...(facts && { facts: withoutQuotedText(facts) }) };
-  const { subject, verdict, outage, resolved } = names;
-  if (resolved) return { ...names, text: `resolved: ${subject} ${outage ? 'serves again' : 'needs no more attention'}` };
-  const state = `${subject} ${outage ? 'is down' : 'needs attention'}${verdict === undefined ? '' : ` (${verdict})`}`;
-  if (quoted === undefined) return { ...names, text: state };
-  const rootCause = inGeneralTerms(quoted);
-  return { ...names, rootCause, text: `${state}; ${rootCause.confidence} cause: ${rootCause.summary}` };
+  const rootCause = quoted && inGeneralTerms(quoted);
+  const names = { ...rest, ...(rootCause && { rootCause }), ...(facts && { facts: withoutQuotedText(facts) }) };
+  const { resolved, verdict, code } = names;
+  const kind = resolved ? 'end' : code === 'page.approval' || code === 'page.failover-approval' ? 'approval' : 'problem';
+  const reason = verdict === undefined ? undefined : { text: `its fault is ${verdict}` };
+  return { ...names, text: wordPage({ ...names, kind, reason, incident: undefined, conditions: undefined }) };
 }
 
 function inGeneralTerms({ name, code, confidence, location, restartCures, blamed, chain }: RootCause): RootCause {

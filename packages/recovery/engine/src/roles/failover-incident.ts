@@ -198,7 +198,7 @@ export class FailoverIncident {
     const text = `there is no primary, and the plan needs an approval because ${failover.detail}. The plan: ${describe(planned.plan)}${choices}`;
     reporter.page(
       waiting,
-      say('page.failover-approval', { reason: `${open.subject}: ${text}` }),
+      say('page.failover-approval', { reason: say('promotion.needs-approval', { reason: failover.detail }) }),
       fingerprint,
       this.#choices[0]?.command ?? approveCommand(waiting),
     );

@@ -75,7 +75,7 @@ export class RoleInstance {
         reporter.notify({
           subject: `copy/${subject}`,
           key: `${Math.round(host.wall())}`,
-          ...say('page.set-aside', { reason: `${subject}: ${text}` }),
+          ...say('page.set-aside', { reason: say('instance.named', { name: subject, reason: text }) }),
           next: `reknit copies ${options.component}`,
         }),
       onNews: () => options.onNews(this),

@@ -16,14 +16,9 @@ import {
   covers,
   type Doubt,
   deriveConditions,
-  describeEffects,
   describeEnd,
-  describeLosses,
-  describeProblem,
-  describeState,
   duePages,
   type Episodes,
-  effectsOf,
   episodeOf,
   followEpisodes,
   followUpsOf,
@@ -34,6 +29,7 @@ import {
   isLasting,
   isReporting,
   type PageScope,
+  reasonIn,
   SETTLED_MS,
   type SubjectReport,
   sayProblem,
@@ -121,6 +117,7 @@ export class Alarms {
     reporter.screen = {
       scopeOf: (page) => this.#scopeOfUnheld(page),
       conditions: () => this.#conditions,
+      present: () => deriveConditions(options.evidence()),
       onHeld: () => host.runtime.clock.soon(() => host.hasEnded || this.review()),
       isStillUnwell: (page) => this.#isStillUnwell(page.subject) || this.#isStillOut(page) || this.#mayRelapse(page),
     };
@@ -240,11 +237,7 @@ export class Alarms {
     const facts = shiftedFacts(host.examinations?.factsOf(subject) ?? record?.facts, host.skewMs());
     const account = accountOf({ rootCause, facts: withCallersChanges(facts, own, conditions) }, conditions);
     const worded = withAccount(withRefusal(page, own, conditions, this.#options.evidence()), account);
-    const losses = describeLosses(conditions.filter(({ id }) => scope.conditions.includes(id)));
-    reporter.pager.release(
-      { ...worded, text: `${worded.text}${describeEffects(effectsOf(own, conditions))}${losses}` },
-      pageScope(scope),
-    );
+    reporter.pager.release(worded, pageScope(scope));
   }
 
   #sendFollowUps({ conditions, now }: Review): void {
@@ -259,7 +252,7 @@ export class Alarms {
       for (const { turn, ...account } of followUps) {
         // Another page of this incident has just been sent.
         if (host.journal.memory.unresolvedPages.get(page.incident) !== page) break;
-        reporter.page(incident, describeProblem(lead, conditions), turn, page.next, { ...scope, ...account });
+        reporter.page(incident, reasonIn(lead), turn, page.next, { ...scope, ...account });
         const { rootCause } = account;
         if (rootCause && isAboutCondition(incident) && !isFinal(incident) && isBetterCause(rootCause, incident.rootCause))
           incidents.noteRootCause(incident, rootCause);
@@ -278,10 +271,8 @@ export class Alarms {
       const lead = review.conditions.find(({ id }) => id === alarm.conditions[0]);
       const audiences = page && reporter.pager.widen(page, audienceOfConditions(covered));
       if (audiences === undefined || incident === undefined || lead === undefined) continue;
-      const effects = covered.filter((each) => each !== lead && each.causedBy !== undefined);
-      const text = { code: lead.code, text: sayProblem(lead, effects, review.conditions).text };
       const scope = { ...pageScope(alarm), ...accountAlong(lead, review.conditions), audiences, isWidening: true } as const;
-      reporter.page(incident, text, `widened-${audiences.length}`, page?.next, scope);
+      reporter.page(incident, reasonIn(lead), `widened-${audiences.length}`, page?.next, scope);
     }
   }
 
@@ -304,7 +295,7 @@ export class Alarms {
       this.#keptTold.set(page.incident, [...told, ...kept]);
       const scope = pageScope({ conditions: page.conditions ?? [], isOutage: false });
       const { acknowledged: _, ...unseen } = incident;
-      reporter.page(unseen, describeProblem(lead, conditions), `kept-${kept.join()}`, lead.next ?? undefined, scope);
+      reporter.page(unseen, reasonIn(lead), `kept-${kept.join()}`, lead.next ?? undefined, scope);
     }
   }
 
@@ -379,7 +370,7 @@ export class Alarms {
     const incident = host.journal.memory.incidents.get(alarm.incident);
     const isOwn = incident === undefined || isAboutCondition(incident);
     // A supervisor's page ends with its incident. But that may have expired, or still wait for a person while the service is back.
-    if (isOwn || (alarm.isOutage ? isClosed(incident) : isFinal(incident))) reporter.endPage(alarm.incident, text);
+    if (isOwn || (alarm.isOutage ? isClosed(incident) : isFinal(incident))) reporter.endPage(alarm.incident);
     if (incident !== undefined && isOwn && !isFinal(incident)) incidents.resolve(incident, text);
   }
 }
@@ -395,5 +386,5 @@ function withRefusal(
   // The condition of a keyspace is read less often than the member.
   const hasFullShards = memberReports(evidence).some(({ subject, fullKeyspaces }) => subject === page.subject && fullKeyspaces);
   if (!hasFullShards && !conditions.some(({ refusesWrites, causedBy }) => refusesWrites && causedBy === own.id)) return page;
-  return { ...page, text: `${describeState(own)}: ${own.reason}`, code: own.code, next: own.next ?? 'reknit status' };
+  return { ...page, reason: undefined, code: own.code, next: own.next ?? 'reknit status' };
 }

@@ -342,7 +342,7 @@ describe('a failure that is traced along learnt calls', () => {
       await pass(30);
       fail('n2');
       await pass(60);
-      expect(pages).toMatchObject([{ text: expect.stringMatching(/n3: the disk of \/srv is full.*Chain: n1 → n2 → n3/) }]);
+      expect(pages).toMatchObject([{ text: expect.stringMatching(/n3: the disk of \/srv is full.*\nchain +n1 → n2 → n3/s) }]);
       causes.clear();
       ill.clear();
       await pass(60);

@@ -93,7 +93,7 @@ export class PlacementHosts {
       lossWithout: async () => this.loss,
       objectionTo: () => undefined,
       onWritten: (_incident, text) => void told.push(text),
-      page: (incident, text, next) => void this.pages.push({ incident, text, next }),
+      page: (incident, { text }, next) => void this.pages.push({ incident, text, next }),
     });
     const self: PlacementHost = {
       places,

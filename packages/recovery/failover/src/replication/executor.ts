@@ -1,6 +1,6 @@
 // Feeds inputs to one role machine and carries out its effects. It decides nothing.
 import { createRedactor, type Millis, messageOf, newestLevel, unreachable } from '@reknit/base';
-import { codeAndValues, saidBy } from '@reknit/base/codes';
+import { codeAndValues, saidBy, type Wording } from '@reknit/base/codes';
 import type {
   AgentsLevel,
   Call,
@@ -78,7 +78,7 @@ export interface RolePorts {
   onReleased(): void;
   endProcess(how: 'in order' | 'now', reason: string): void;
   tell(text: string): void;
-  page(text: string): void;
+  page(text: Wording): void;
   /** The report has news for the other instances. */
   onNews(): void;
   /** It is told of each step, for transcripts. */

@@ -4,7 +4,9 @@
 //
 // The transaction itself checks that the host's hold is gone. A host that comes back at the last moment keeps its
 // instances.
+
 import type { Millis } from '@reknit/base';
+import { joined, type Said, say } from '@reknit/base/codes';
 import type { HostEvidence } from '@reknit/health';
 import type { CallOptions, DataLoss, KeyValue, Policy, Transaction, Write } from '@reknit/model';
 import { componentOf, decodeIncident, encodeIncident, enter, type Incident, incidentKey, isFinal } from '@reknit/model';
@@ -39,7 +41,7 @@ export interface DispatcherOptions extends RecordSource {
   readonly onWritten: (incident: Incident, text: string) => void;
   readonly tell: (subject: string, text: string) => void;
   /** Tells a human that an instance runs nowhere. Called again for the same incident by each new controller. */
-  readonly page?: (incident: Incident, text: string, next: string) => void;
+  readonly page?: (incident: Incident, reason: Said, next: string) => void;
 }
 
 type Read<Value> = { readonly value: Value; readonly modRevision: number };
@@ -121,16 +123,16 @@ export class Dispatcher {
     const from = lastHostOf(where);
     let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
     if (incident === undefined) {
-      const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason));
+      const written = await this.#writeDown({ place, from }, controllerEpoch, (loss) => incidentOfStranding(loss, reason.text));
       if (!(await this.#commit(controllerEpoch, { ...place, stranded: written.incident.id }, written))) return;
       incident = written.incident;
-      onWritten(incident, `${subject}: ${reason}`);
+      onWritten(incident, `${subject}: ${reason.text}`);
     }
     // One page tells of all instances of a component that the same host has left. The next one is paged once this one runs.
     const alike = all.map((each) => each.place).filter((each) => each !== place && isAlike(each, place));
     if (alike.some((each) => this.#isPaged(each))) return;
-    const others = alike.length === 0 ? '' : ` . The same goes for ${alike.map((each) => each.subject).join(', ')}`;
-    page?.(incident, `${subject}: ${reason}${others}`, next);
+    const others = alike.length === 0 ? [] : [`the same goes for ${alike.map((each) => each.subject).join(', ')}`];
+    page?.(incident, joined([say('instance.named', { name: subject, reason }), ...others]), next);
     this.#paged.set(subject, incident.id);
   }
 

@@ -1,5 +1,7 @@
 // Computes which instances have to move, and to which host, from the store's records alone.
+
 import type { Millis } from '@reknit/base';
+import { type Said, said, say } from '@reknit/base/codes';
 import type { Asker } from '@reknit/repair';
 import { chooseHost, layoutOf } from './choose-host.js';
 import { type Declarations, lastHostOf, mayDeclare } from './declarations.js';
@@ -44,7 +46,7 @@ export interface PlannedMove {
 
 export interface Stranded {
   readonly place: Place;
-  readonly reason: string;
+  readonly reason: Said;
   /** The command that lets it run again. */
   readonly next: string;
 }
@@ -77,7 +79,7 @@ export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
       const isWanted = place.hosts.some((host) => open.has(host) && mayDeclare(declarations.get(host), place.subject));
       // An instance that is stopped or paused would not have moved anyway.
       const isDue = isWanted && hostToLeave({ ...place, moves: 'by itself', files: undefined }, question) !== undefined;
-      return isDue ? [{ place, reason: stays.text, next: stays.next }] : [];
+      return isDue ? [{ place, reason: said(stays), next: stays.next }] : [];
     }
     const from = hostToLeave(place, question);
     const reasons = place.hosts
@@ -93,9 +95,9 @@ export function strandedAmong(question: MovesQuestion): readonly Stranded[] {
 
 function declaredOtherwise(place: Place, differing: readonly string[]): Stranded {
   const [from, next] = [lastHostOf(place.where), `reknit resume ${place.subject}`];
-  const cure = `On one of them, apply the file that ${from} had with  reknit apply -f FILE , or start it as declared there with  ${next}`;
-  const reason = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it differently than ${from} did. ${cure}`;
-  return { place, reason, next };
+  const step = `on one of them, apply the file that ${from} had with  reknit apply -f FILE , or start it as declared there with  ${next}`;
+  const finding = `it runs nowhere: the hosts that could take it (${differing.join(', ')}) declare it differently than ${from} did`;
+  return { place, reason: say('page.with-step', { finding, step }), next };
 }
 
 /** Nearly all places are, and asking every host about each would take a second in a large fleet. */

@@ -207,7 +207,7 @@ describe('an instance of a lost host', () => {
     expect([all.hostsOf('web-1'), all.hostsOf('web-4')]).toEqual([['c'], ['c']]);
     all.on('c').lose();
     await all.world.clock.advance(60_000);
-    expect(all.pages).toMatchObject([{ text: expect.stringMatching(/^web-1: .*The same goes for web-4$/) }]);
+    expect(all.pages).toMatchObject([{ text: expect.stringMatching(/^web-1: .*; the same goes for web-4$/) }]);
     expect(stored(all.world)).toHaveLength(2);
     all.on('a').declare([v1, both(v2)[1]]);
     await all.world.clock.advance(10_000);

@@ -1,54 +1,221 @@
-// The words of the pages about conditions. The cause comes first, then what it breaks.
+// Words every page. It is read on a phone, at night, by somebody who has not read the manual:
+//
+//   shop is down: db-1 on c: the disk of /var/lib/postgresql is full (confirmed)
+//   since    09:14:03 UTC (40 s ago); orders is down too
+//   log      db-1: could not extend file "base/5/2619": No space left on device
+//   Reknit   a restart would not remove the cause, so it is left running
+//   to fix   free space on /var/lib/postgresql
+//   more     reknit why shop  (on a)
+//
+// Each fact stands once, and `why` has what does not fit. The formats of the channels only escape this text. Pure.
+import { isoTime } from '@reknit/base';
+import { type Coded, codeAndValues, means } from '@reknit/base/codes';
+import type { RootCause } from '@reknit/model';
+import { describeAge, describeChoice, isAboutCondition, namesIn } from '@reknit/model';
+import { type ConditionKind, describeState, nounOf, reasonIn } from '../conditions/condition.js';
+import { type Clause, clausesOf, named, shortTextOf, withRole } from './wording/clauses.js';
+import { describeError, describeOtherFacts, describeProbe, quotedErrors, restsOnCeasedError } from './wording/facts.js';
+import { type HeadlineParts, headlineOf, nameOfChange } from './wording/headline.js';
+import { fitting, laidOut, QUOTE_MAX, ROW_MAX, type Row } from './wording/layout.js';
+import { stepOf } from './wording/step.js';
+import { backupProblemOf, type PageContent, partsOfLoss, type Story, storyOf } from './wording/story.js';
 
-import { codeAndValues, joined, type Said, say, textOf, type Wording } from '@reknit/base/codes';
-import { describeChain, sayRootCause } from '@reknit/model';
-import { accountAlong } from '../account.js';
-import { causeChain, describeHostLoss, type HealthCondition, nounOf, sayState } from '../conditions/condition.js';
-import type { Alarm } from '../conditions/evidence.js';
+export type { PageContent };
 
-/** The text for an incident's record, with all its parts. */
-export function sayProblem(lead: HealthCondition, effects: readonly HealthCondition[], all: readonly HealthCondition[]): Said {
-  const chain = causeChain(lead, all);
-  const lost = [...new Set([...chain, ...effects])].filter(({ loss }) => loss !== undefined);
-  const origin = chain.findLast(({ rootCause, loss }) => (rootCause ?? loss) !== undefined);
-  const state = origin === undefined || origin === lead ? undefined : sayState(origin);
-  const cause = origin?.rootCause && sayRootCause(origin.rootCause);
-  const why = state && cause ? say('term.because', { state, cause }) : (state ?? cause);
-  const own = { text: lead.reason, ...codeAndValues(lead) };
-  return say('incident.condition', {
-    state: sayState(lead),
-    reason: why === undefined ? own : joined([why, own]),
-    effects: sayEffects(effects.filter((each) => each !== origin)),
-    rest: `${describeChain(accountAlong(lead, all).rootCause)}${describeLosses(lost)}`,
+const timeOf = (at: number): string => `${isoTime(at).slice(11, 19)} UTC`;
+
+export function wordPage(content: PageContent): string {
+  return content.kind === 'end' ? wordEnd(content) : wordProblem(storyOf(content));
+}
+
+function wordProblem(story: Story): string {
+  const { kind, at, rootCause, clauses, lastWords } = story;
+  const { told, further, ...parts } = rootOf(story);
+  const asks = kind === 'approval' ? '; a plan waits for an approval' : '';
+  const state = stateOf(story);
+  const headline = headlineOf({
+    ...parts,
+    state: story.isCorrection ? `correction: ${state}` : state,
+    ending: `${parts.ending ?? ''}${asks}`,
   });
+  const errors = quotedErrors(story, at).map((each) => describeError(each, story, at, headline.text));
+  const logged = withRole(clauses, 'log').map(({ values, text }) => `${values?.line ?? text}`);
+  const lastLine = lastWords ?? logged[0];
+  const probe = describeProbe(story, at);
+  const { waiting, system, change } = describeOtherFacts(story, at);
+  const isProbeTold = told?.code === 'instance.probe-fails';
+  // With a cause, the rows of the facts say how a service that is down fails.
+  const isRepeated = ({ code, names }: Clause): boolean =>
+    (code === 'instance.probe-fails' && probe !== undefined && (names.length === 0 || story.lead?.outage === true)) ||
+    (rootCause !== undefined && code === 'component.fails-callers');
+  const findings = withRole(clauses, 'finding').filter((each) => each !== told && !isRepeated(each));
+  const chain = rootCause?.chain ?? [];
+  const status: Row = ['status', fitting([...findings, ...withRole(clauses, 'background')].map(named), QUOTE_MAX)];
+  const probeRow: Row = ['probe', isProbeTold && !probe?.hasBody ? undefined : probe?.text];
+  return laidOut(headline.text, [
+    ['to fix', stepOf(story)],
+    ['more', moreOf(story)],
+    ['since', sinceOf(story)],
+    ['cause', fitting([headline.rest, ...further], QUOTE_MAX)],
+    ...planOf(story),
+    ['log', errors[0] ?? (lastLine !== undefined && headline.text.includes(lastLine) ? undefined : lastLine)],
+    ['change', change],
+    ['Reknit', handlingOf(story, told)],
+    ['waiting', waiting],
+    ...(probe?.hasBody ? [probeRow] : []),
+    ['log', errors[1]],
+    ...(rootCause === undefined ? [status] : []),
+    ['system', system],
+    ...(probe?.hasBody ? [] : [probeRow]),
+    ...(rootCause === undefined ? [] : [status]),
+    ['chain', chain.length > 2 ? namesIn(chain).join(' → ') : undefined],
+  ]);
 }
 
-/** The text for a further page, which has the code of its condition. */
-export const describeProblem = (lead: HealthCondition, all: readonly HealthCondition[]): Said => ({
-  code: lead.code,
-  text: sayProblem(lead, [], all).text,
-});
-
-const sayEffects = (effects: readonly HealthCondition[]): Wording =>
-  effects.length === 0 ? '' : say('term.also', { states: effects.map(sayState) });
-
-export const describeEffects = (effects: readonly HealthCondition[]): string => textOf(sayEffects(effects));
-
-export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly HealthCondition[]): string {
-  const lead = all.find(({ id }) => id === ids[0]);
-  if (lead === undefined) return `resolved: ${ids[0]} is no longer declared`;
-  if (lead.code === 'component.unprobed') return `resolved: ${nounOf(lead)} is ${lead.reason}`;
-  if (!isOutage) return `resolved: ${nounOf(lead)} is healthy again`;
-  const rest = lead.state === 'ok' ? '' : `, but is ${lead.state}: ${lead.reason}`;
-  return `resolved: ${nounOf(lead)} serves again${rest}${describeLosses(all.filter(({ id }) => ids.includes(id)))}`;
+/** A page without its condition has only the id. */
+function nounIn({ lead, subject }: PageContent): string {
+  const [kind, name] = subject.split('/');
+  if (lead !== undefined) return nounOf(lead);
+  if (subject === 'store' || subject === 'backup') return nounOf({ kind: subject, name: subject });
+  return name === undefined || kind === 'copy' ? (name ?? subject) : nounOf({ kind: kind as ConditionKind, name });
 }
 
-export const describeLosses = (hosts: readonly HealthCondition[]): string =>
-  hosts
-    .flatMap(({ name, loss }) =>
-      loss === undefined ? [] : describeHostLoss(loss).map(([label, text]) => sentence(name, label, text)),
-    )
-    .join('');
+function stateOf(story: Story): string | undefined {
+  const { kind, lead, outage } = story;
+  if (kind === 'notice' && story.reason !== undefined) return undefined;
+  if (lead === undefined || lead.state === 'ok') return `${nounIn(story)} ${outage ? 'is down' : 'needs attention'}`;
+  if (lead.kind === 'backup' && lead.state !== 'unknown') return `${nounOf(lead)} is failing`;
+  const isJob = means(reasonIn(lead), 'component.unfinished');
+  return isJob ? `the job ${lead.name} has not finished` : describeState(lead);
+}
 
-const sentence = (host: string, label: string, text: string): string =>
-  label === 'affected' ? `. Host ${host} ran ${text}` : `. ${label[0]?.toUpperCase()}${label.slice(1)}: ${text}`;
+interface Root extends Omit<HeadlineParts, 'state'> {
+  /** The clause that the first line has taken. */
+  readonly told?: Clause | undefined;
+  /** The other clauses of the cause. */
+  readonly further: readonly string[];
+}
+
+function rootOf(story: Story): Root {
+  const { rootCause, origin, clauses } = story;
+  if (origin?.loss !== undefined) return { root: { text: describeState(origin) }, further: [] };
+  if (rootCause !== undefined) return rootOfCause(rootCause, story);
+  const [told] = [...withRole(clauses, 'finding'), ...withRole(clauses, 'handling'), ...withRole(clauses, 'count')];
+  const names = told?.names.filter((name) => origin === undefined || name !== nounOf(origin)) ?? [];
+  const owners = [...(origin === undefined ? [] : [describeState(origin)]), ...(names.length === 0 ? [] : [names.join(', ')])];
+  return {
+    told,
+    root: told ?? (origin && { text: describeState(origin) }),
+    owner: told && owners.map((each) => `${each}: `).join(''),
+    summary: backupProblemOf(story)?.summary,
+    further: [],
+  };
+}
+
+function rootOfCause(cause: RootCause, story: Story): Root {
+  const [lead, ...others] = clausesOf({ text: cause.summary, ...codeAndValues(cause) });
+  const first = lead && withNamedService(lead, cause);
+  const { names = [], code = cause.code, values } = first ?? {};
+  const isNamed = Object.values(values ?? {}).includes(cause.chain?.at(-1)?.subject ?? '');
+  const owners = isNamed ? [] : names.length === 0 && story.origin !== undefined ? [story.origin.name] : names;
+  const isUnknown = code === 'cause.new-error.unknown' || code === 'cause.chain.unexamined';
+  const change = cause.change && nameOfChange(cause.change);
+  const common = {
+    owner: owners.length === 0 ? '' : `${owners.join(', ')}: `,
+    aside: change && `, after ${change}`,
+    ending: isUnknown ? '' : ` (${cause.confidence})`,
+    further: others.filter((each) => each.code !== 'cause.recent-change.since').map(named),
+  };
+  if (code === 'cause.recent-change' && change !== undefined)
+    return { ...common, aside: '', root: { text: `it has been failing since ${change}` } };
+  if (cause.name !== 'new-error' || values?.error === undefined) return { ...common, root: first };
+  // The row `log` quotes an error that is too long for this line, or the one that has taken its place.
+  const text = `a new error: ${values.error}`;
+  const line = headlineOf({ ...common, state: stateOf(story), root: { text } });
+  const isShown = line.rest === undefined && !restsOnCeasedError(story, story.at);
+  return { ...common, root: { text: isShown ? text : 'it logs a new error' } };
+}
+
+/** A caller knows its callee at most by an address, but the chain has found out which instance that is. */
+function withNamedService(clause: Clause, { chain = [] }: RootCause): Clause {
+  const { code, values } = clause;
+  const { code: known } = (values?.service ?? {}) as Coded;
+  const service = namesIn(chain).at(-1);
+  if (service === undefined || (known !== 'term.some-dependency' && known !== 'term.dependency-at')) return clause;
+  // The chain may end at the caller, whose callee is not supervised.
+  if (clause.names.length > 0 && clause.names[0]!.split(' ')[0] === chain.at(-1)?.subject) return clause;
+  const renamed = { code, values: { ...values, service } };
+  return { ...clause, ...renamed, text: shortTextOf(renamed) ?? clause.text, names: [] };
+}
+
+function sinceOf({ at, since, lead, origin, effects = [], clauses, kind }: Story): string | undefined {
+  if (kind === 'notice') return undefined;
+  const others = effects.filter((each) => each !== origin && each !== lead && each.state !== 'ok');
+  const alike = [...Map.groupBy(others, ({ state }) => state)].map(([state, all]) => {
+    const nouns = all.map(nounOf);
+    const listed = nouns.length > 4 ? `${nouns.slice(0, 3).join(', ')} and ${nouns.length - 3} more` : nouns.join(', ');
+    return `${listed} ${nouns.length === 1 ? 'is' : 'are'} ${state === 'unknown' ? 'in an unknown state' : state}${state === lead?.state ? ' too' : ''}`;
+  });
+  const count = lead?.state === 'degraded' && origin?.kind !== 'component' ? withRole(clauses, 'count')[0]?.text : undefined;
+  const time = since === undefined ? `${timeOf(at)} or earlier` : `${timeOf(since)} (${describeAge(at - since)} ago)`;
+  return fitting([time, ...alike, count], QUOTE_MAX);
+}
+
+function handlingOf({ clauses, incident, lostHosts, kind }: Story, told: Clause | undefined): string | undefined {
+  const restarts = incident?.runs.filter(({ action, endedAt }) => action === 'restart' && endedAt !== undefined).length ?? 0;
+  const repairs = clausesOf(...lostHosts.flatMap((host) => [...partsOfLoss(host, 'done'), ...partsOfLoss(host, 'underWay')]));
+  // The first line asks for the approval.
+  const held = withRole(clauses, 'handling').filter(
+    (each) => each !== told && (kind !== 'approval' || each.code !== 'restraint.approval'),
+  );
+  const done =
+    restarts === 0 ? undefined : `has restarted ${incident?.subject} ${['once', 'twice'][restarts - 1] ?? `${restarts} times`}`;
+  return fitting([done, ...[...held, ...repairs].map(named)], QUOTE_MAX);
+}
+
+function planOf({ kind, incident, at }: Story): readonly Row[] {
+  const plan = kind === 'approval' ? incident?.plan : undefined;
+  if (plan === undefined) return [];
+  const steps = plan.steps.filter(({ skipped, action }) => skipped === undefined && action !== 'page');
+  const others = plan.choices?.slice(1).map((choice) => describeChoice({ ...choice, command: undefined }, at)) ?? [];
+  const choices = fitting(others, ROW_MAX, '; or ');
+  return [
+    ['plan', fitting(steps.map((step) => shortTextOf(step) ?? step.text))],
+    ['at risk', plan.expectedLoss],
+    ['choices', choices && `besides the step below: ${choices}`],
+  ];
+}
+
+function moreOf({ kind, lead, subject, next, host }: PageContent): string {
+  const target = lead === undefined ? subject.replace('component/', '') : lead.kind === 'component' ? lead.name : lead.id;
+  const command = kind === 'notice' && next !== undefined ? next : kind === 'end' ? 'reknit incidents' : `reknit why ${target}`;
+  return host === undefined ? command : `${command}  (on ${host})`;
+}
+
+function wordEnd(content: PageContent): string {
+  const { at, since, lead, subject, incident, conditions, effects = [] } = content;
+  const outage = content.outage === true && lead?.outage !== true;
+  const isInstance = incident !== undefined && !isAboutCondition(incident) && lead?.kind === 'component' && !outage;
+  const isUndeclared = lead === undefined && conditions !== undefined && (subject.includes('/') || subject === 'store');
+  const noun = isInstance ? subject : nounIn(content);
+  const recovery = lead?.code === 'component.unprobed' ? `is ${lead.reason}` : outage ? 'serves again' : 'is healthy again';
+  const rest = lead !== undefined && lead.state !== 'ok' && outage ? lead : undefined;
+  const story = storyOf({
+    ...content,
+    lead: rest,
+    rootCause: undefined,
+    reason: undefined,
+    next: undefined,
+    incident: undefined,
+    effects,
+  });
+  const remains = [...withRole(story.clauses, 'count'), ...withRole(story.clauses, 'finding')];
+  const state = isUndeclared ? 'is no longer declared' : `${recovery}${rest === undefined ? '' : `, but is ${rest.state}`}`;
+  return laidOut(`resolved: ${noun} ${state}`, [
+    ['since', `${timeOf(at)}${since === undefined ? '' : `, after ${describeAge(at - since)}`}`],
+    ['status', fitting(remains.map(named), QUOTE_MAX)],
+    ['Reknit', handlingOf(story, undefined)],
+    ['to fix', story.clauses.length === 0 ? 'nothing' : stepOf(story)],
+    ['more', moreOf(rest === undefined ? content : { ...content, kind: 'problem' })],
+  ]);
+}

@@ -4,7 +4,7 @@
 import { backOffMs, type Millis } from '@reknit/base';
 import type { Coded, Said } from '@reknit/base/codes';
 import type { Journal, JournalEntry, HumanPage as Page, PageAudience, RootCause } from '@reknit/model';
-import { commandInViewOf, describeChain, describeRootCause, isFinal } from '@reknit/model';
+import { commandInViewOf, isFinal } from '@reknit/model';
 import type { Runtime, Timer } from '@reknit/runtime';
 import type { Account } from '../account.js';
 import { describeAudience, isMeantFor, type PageFilter, withAudience } from './audience.js';
@@ -46,6 +46,8 @@ export interface PagerOptions {
   readonly audienceOf?: (page: Page) => PageAudience;
   /** A job serves nobody, so its failure is what an outage is to a service. */
   readonly isJob?: (subject: string) => boolean;
+  /** Without it a page keeps its text. */
+  readonly word?: (page: Page) => string;
   readonly onTold: (page: Page, text: string) => void;
 }
 
@@ -66,15 +68,14 @@ export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | '
   resolved: true,
 });
 
-/** Adds the account to a supervisor's page, and puts the subject and its root cause in front of its text. */
+/** Adds the account to a supervisor's page. */
 export function withAccount(page: Page, account: Account): Page {
   const { rootCause } = account;
   if (rootCause === undefined) return { ...page, ...account };
-  const { subject, text, next } = page;
+  const { subject, next } = page;
   return {
     ...page,
     ...account,
-    text: `${subject}: ${describeRootCause(rootCause)}; ${text}${describeChain(rootCause)}`,
     ...(next !== undefined && { next: commandInViewOf(rootCause, next, subject) }),
   };
 }
@@ -86,7 +87,7 @@ const codeAtRoot = (cause: RootCause | undefined): string | undefined =>
 const isFor = (channel: PageChannel, page: Pick<Page, 'audiences' | 'isWidening'>): boolean =>
   isMeantFor(page, channel, channel.tracksAlerts === true);
 
-const asSent = ({ lastsWhile: _, isWidening: _widens, audiences, ...page }: Page): Page => ({
+const asSent = ({ lastsWhile: _, reason: _reason, isWidening: _widens, audiences, ...page }: Page): Page => ({
   ...page,
   ...describeAudience(audiences),
 });
@@ -129,7 +130,8 @@ export class Pager {
     for (const { key, incident } of this.held())
       if (incident === page.incident && key !== page.key) journal.note({ kind: 'paged', key });
     const routing = page.held || page.resolved ? {} : { alertCode: this.#alertCodeOf(page), audiences: this.#audiencesOf(page) };
-    journal.commit({ kind: 'page', page: { ...page, ...routing } });
+    const text = (page.held ? undefined : this.#options.word?.(page)) ?? page.text;
+    journal.commit({ kind: 'page', page: { ...page, ...routing, text } });
     this.begin();
   }
 
@@ -173,13 +175,13 @@ export class Pager {
   }
 
   /** Announces once the end of every paged incident that is over. The announcement is durable when this returns. */
-  resolve(at: number, isOver: (page: Page) => boolean, text?: string): void {
+  resolve(at: number, isOver: (page: Page) => boolean): void {
     const { journal } = this.#options;
     for (const page of journal.memory.unresolvedPages.values()) {
       if (!isOver(page)) continue;
       const { lastWords: _, rootCause: _cause, facts: _facts, isCorrection: _corrects, isWidening: _widens, ...kept } = page;
       const { held, incident, subject, ...rest } = kept;
-      const end = { ...rest, ...endOf(incident, at), subject, text: text ?? `resolved: ${subject} is healthy again` };
+      const end = { ...rest, ...endOf(incident, at), subject, text: `resolved: ${subject} is healthy again` };
       if (held !== true && this.hasChannels) this.page(end);
       else this.#drop(page, end);
     }

@@ -88,7 +88,10 @@ it('the incident of a condition has codes from which its texts can be made in an
     .engine.incidents()
     .find(({ subject }) => subject === 'host/a');
   expect([render(phase), render(cause)]).toEqual([phase.reason, cause.evidence]);
-  expect(pages.find(({ host }) => host === 'b')).toMatchObject({ code: 'host.lost', text: phase.reason });
+  expect(pages.find(({ host }) => host === 'b')).toMatchObject({
+    code: 'host.lost',
+    text: expect.stringMatching(/^host a is down: its agent has not been heard/),
+  });
 });
 
 it('agents that stall agree on one page, although their reports are slow', async () => {
@@ -232,7 +235,10 @@ describe('a service', () => {
     const { world, ill, within, pages } = await linkedFleet({ ladder: WAIT_LONG });
     for (const subject of world.subjects) ill.add(subject);
     expect(await within(20_000)).toEqual(['a: component/web']);
-    expect(pages[0]).toMatchObject({ outage: true, text: expect.stringContaining('n1 on a is down: http /health: 500') });
+    expect(pages[0]).toMatchObject({
+      outage: true,
+      text: expect.stringContaining('web is down: its probe fails: http /health: 500'),
+    });
     expect(await within(600_000)).toEqual([]);
     ill.clear();
     expect(await within(60_000)).toEqual(['a: resolved component/web']);
@@ -413,11 +419,11 @@ it('the backup is not announced as healthy when one problem gives way to another
     engine.reportBackup(kind === undefined ? [] : [{ kind, text: kind }], () => false);
   };
   report('storage-away');
-  expect(await within(10_000)).toEqual(['backup: storage-away']);
+  expect(await within(10_000)).toEqual([expect.stringMatching(/^the backup is failing: storage-away\n.*\nto fix +mount/)]);
   report('undecryptable');
-  expect(await within(10_000)).toEqual(['backup: undecryptable']);
+  expect(await within(10_000)).toEqual([expect.stringMatching(/^the backup is failing: undecryptable\n/)]);
   report();
-  expect(await within(10_000)).toEqual(['resolved: backup is healthy again', 'resolved: backup is healthy again']);
+  expect(await within(10_000)).toEqual(Array(2).fill(expect.stringMatching(/^resolved: the backup is healthy again\n/)));
 });
 
 it('a page that waits for the other hosts is delivered before its agent stops', async () => {

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { Millis } from '@reknit/base';
 import { fieldsOf, isNotice, type Page, type PageFormat, severityOf, unconfirmedBy } from './format.js';
-import { messageFor, textWithFacts, withoutMarkup } from './message.js';
+import { fitted, headlineOf, withoutMarkup } from './message.js';
 
 const SUMMARY_BYTES_MAX = 1024;
 const DEDUP_KEY_BYTES_MAX = 255;
@@ -17,13 +17,8 @@ const TEST_LIFETIME_MS: Millis = 5 * 60_000;
 /** Alertmanager ignores an end that lies in its future, so the end is dated back by as much as this clock may be ahead. */
 const CLOCK_AHEAD_MS_MAX: Millis = 60_000;
 
-const summaryOf = ({ text, ...page }: Page): string =>
-  textWithFacts(
-    { ...page, text: text.includes(page.subject) ? text : `${page.subject}: ${text}` },
-    SUMMARY_BYTES_MAX,
-    withoutMarkup,
-  );
-const descriptionOf = (page: Page): string => messageFor(page, DESCRIPTION_BYTES_MAX, withoutMarkup);
+const summaryOf = (page: Page): string => fitted(headlineOf(page), SUMMARY_BYTES_MAX, withoutMarkup);
+const descriptionOf = ({ text }: Page): string => fitted(text, DESCRIPTION_BYTES_MAX, withoutMarkup);
 const isoTime = (at: number): string => new Date(at).toISOString();
 
 function dedupKeyOf(page: Page): string {

@@ -2,7 +2,7 @@ import type { PageFormatName } from '@reknit/config';
 import { alertmanager, pagerduty } from './alerts.js';
 import { discord, slack, teams } from './chats.js';
 import { type PageFormat, severityOf } from './format.js';
-import { textWithFacts, withoutMarkup } from './message.js';
+import { withoutMarkup } from './message.js';
 import { ntfy, telegram } from './phones.js';
 import { dingtalk, feishu, refusalByAnyRobot, wecom } from './robots.js';
 
@@ -22,7 +22,7 @@ export const FORMATS: Readonly<Record<PageFormatName, PageFormat>> = {
 /** Reknit's own JSON, which commands get too. Many chats accept it and show its `text`; the other fields stay exact. */
 export const DEFAULT_FORMAT: PageFormat = {
   request: (page) => ({
-    body: { format: 1, ...page, severity: severityOf(page), text: textWithFacts(page, Number.POSITIVE_INFINITY, withoutMarkup) },
+    body: { format: 1, ...page, severity: severityOf(page), text: withoutMarkup(page.text) },
   }),
   refusal: refusalByAnyRobot,
 };

@@ -1,13 +1,10 @@
-// Writes a page as plain text for people. Any part of it may quote a log, and so whatever a stranger has made a program print.
-import { accountRows } from '@reknit/health';
+// Fits the text of a page into a message. Any part of it may quote a log, and so whatever a stranger has made a program print.
 import { type Page, severityOf } from './format.js';
 
-/** More would leave each line too little room in the shortest format. The base facts come on top. */
-const EVIDENCE_MAX = 3;
-/** The text of a JSON page, and the title of an alert, end with this many base facts, and with the changes. */
-const FACTS_IN_TEXT_MAX = 4;
-const FACTS_IN_TEXT_BYTES_MAX = 900;
-const TITLE_BYTES_MAX = 120;
+/** The first line of a page fits in any script. Only that of a page in the journal of 0.7.0 is longer. */
+const TITLE_BYTES_MAX = 400;
+/** The last rows have the step and the command to type. */
+const LAST_ROWS = 2;
 const ELLIPSIS = '…';
 export const ZERO_WIDTH_SPACE = '\u200b';
 
@@ -22,62 +19,28 @@ function truncate(text: string, bytesMax: number): string {
 export const withoutMarkup = (text: string): string =>
   text.replace(/(?:(?<![A-Za-z\d])@|<)(?=\S)|\](?=\()/g, `$&${ZERO_WIDTH_SPACE}`);
 
-/** Each part is one line, so that a log cannot add a line with a command to type. */
-const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ');
-
-/** Shortens the longest texts first, until all fit. */
-function shareRoom(texts: readonly string[], bytes: number): readonly string[] {
-  const sizes = texts.map((text) => Buffer.byteLength(text)).sort((a, b) => a - b);
-  const shares = sizes.map((_, at) => (bytes - sizes.slice(0, at).reduce((sum, size) => sum + size, 0)) / (sizes.length - at));
-  return texts.map((text) => truncate(text, Math.floor(Math.max(...shares))));
+/** Shortens the longest lines first, until all fit. */
+function shareRoom(lines: readonly string[], bytes: number): readonly string[] {
+  const sizes = lines.map((line) => Buffer.byteLength(line)).sort((a, b) => a - b);
+  const room = bytes - lines.length;
+  const shares = sizes.map((_, at) => (room - sizes.slice(0, at).reduce((sum, size) => sum + size, 0)) / (sizes.length - at));
+  return lines.map((line) => truncate(line, Math.floor(Math.max(...shares))));
 }
 
-/** Many receivers show nothing but one text, so that ends with the base facts. */
-export function textWithFacts(page: Page, bytesMax: number, quote: (text: string) => string): string {
-  const rows = accountRows({ ...page, rootCause: page.rootCause && { ...page.rootCause, evidence: [] } }, page.at);
-  const changes = rows.filter(({ source }) => source === 'change');
-  const shown = [...rows.filter((row) => !changes.includes(row)).slice(0, FACTS_IN_TEXT_MAX), ...changes];
-  const parts = shown.map(({ source, text }) => quote(oneLine(`. ${capitalised(source)}: ${text}`)));
-  const facts = shareRoom(parts, Math.min(FACTS_IN_TEXT_BYTES_MAX, bytesMax * 0.6)).join('');
-  const rest = wayBackOf(page, bytesMax * 0.25, quote) + facts;
-  return truncate(quote(page.text), bytesMax - Buffer.byteLength(rest)) + rest;
+/** A robot may ask for the keyword "Reknit" in each message. */
+const senderOf = (page: Page): string => (!page.resolved && severityOf(page) === 'warning' ? 'Reknit warning: ' : 'Reknit: ');
+
+export const headlineOf = ({ text }: Page): string => truncate(text.split(/[\r\n]/)[0]!, TITLE_BYTES_MAX);
+
+/** The subject of an e-mail, and the title of a notification. */
+export const titleOf = (page: Page): string => senderOf(page) + headlineOf(page);
+
+/** The last rows get their room first, so no quote pushes out the command to type. */
+export function fitted(text: string, bytesMax: number, quote: (text: string) => string): string {
+  const lines = text.split('\n').map(quote);
+  const last = shareRoom(lines.splice(Math.max(1, lines.length - LAST_ROWS)), bytesMax / 2);
+  return [...shareRoom(lines, bytesMax - Buffer.byteLength(last.join('\n'))), ...last].join('\n');
 }
 
-/** It is told whole or not at all, because a part of a command may do something else. */
-function wayBackOf({ text, rootCause }: Page, bytesMax: number, quote: (text: string) => string): string {
-  if (rootCause?.change === undefined || text.includes(rootCause.nextStep)) return '';
-  const told = quote(oneLine(`. To fix: ${rootCause.nextStep}`));
-  return Buffer.byteLength(told) > bytesMax ? '' : told;
-}
-
-const capitalised = (word: string): string => word.charAt(0).toUpperCase() + word.slice(1);
-
-/** The first line of a message, and the subject of an e-mail. */
-export function titleOf(page: Page): string {
-  const state = page.resolved ? 'resolved' : page.outage ? 'outage' : severityOf(page) === 'warning' ? 'warning' : 'page';
-  return truncate(oneLine(`Reknit ${state}: ${page.subject}`), TITLE_BYTES_MAX);
-}
-
-/** The text and the log share the room that the short lines leave, so the command to type is never pushed out. */
-export function messageFor(page: Page, bytesMax: number, quote: (text: string) => string): string {
-  const line = (label: string, text: string | undefined, room: number): string =>
-    text === undefined ? '' : `${truncate(label + quote(oneLine(text)), Math.floor(room) - 1)}\n`;
-  const head = line('', titleOf(page), bytesMax / 10);
-  const foot = [
-    line('Host: ', page.host, bytesMax / 10),
-    line('Incident: ', page.incident, bytesMax / 10),
-    line('Next: ', page.next, bytesMax / 4),
-  ].join('');
-  const room = bytesMax - Buffer.byteLength(head + foot);
-  const rows = accountRows(page, page.at, EVIDENCE_MAX);
-  const hasLog = rows.some(({ source, fact }) => source === 'log' || fact === undefined);
-  const told = [
-    ...rows.map(({ source, text, fact }) => (fact ? `${capitalised(source)}: ${text}` : `Evidence: ${source}: ${text}`)),
-    ...(hasLog || page.lastWords === undefined ? [] : [`Log: ${page.lastWords}`]),
-  ].map((text) => quote(oneLine(text)));
-  const log = [
-    ...shareRoom(told, room * 0.55 - told.length).map((text) => `${text}\n`),
-    line('To fix: ', page.rootCause?.nextStep, room / 4),
-  ].join('');
-  return `${head}${line('', page.text, room - Buffer.byteLength(log))}${log}${foot}`.trimEnd();
-}
+export const messageFor = (page: Page, bytesMax: number, quote: (text: string) => string): string =>
+  fitted(senderOf(page) + page.text, bytesMax, quote);

@@ -1,6 +1,6 @@
 // Telegram's Bot API and ntfy, which both push a message to a phone.
 import { fieldsOf, type PageFormat, severityOf, unconfirmedBy } from './format.js';
-import { messageFor, titleOf, withoutMarkup } from './message.js';
+import { fitted, messageFor, titleOf, withoutMarkup } from './message.js';
 
 /** Telegram takes 4096 characters. ntfy turns a message of over 4096 bytes into an attachment. */
 const TEXT_BYTES_MAX = 4000;
@@ -24,7 +24,8 @@ const NTFY_PRIORITIES = { critical: 'urgent', warning: 'default' } as const;
 export const ntfy: PageFormat = {
   request: (page) => ({
     query: { title: titleOf(page), priority: NTFY_PRIORITIES[page.resolved ? 'warning' : severityOf(page)] },
-    text: messageFor(page, TEXT_BYTES_MAX, withoutMarkup),
+    // The title has the first line.
+    text: fitted(page.text.slice(page.text.indexOf('\n') + 1), TEXT_BYTES_MAX, withoutMarkup),
   }),
   refusal: (answer) => (fieldsOf(answer).event === 'message' ? undefined : unconfirmedBy('ntfy')),
   cures: {

@@ -2,7 +2,7 @@
 // agent and its successor use the same fold, so both remember the same.
 
 import { type Millis, unreachable } from '@reknit/base';
-import { type Coded, withCodeOfOldText } from '@reknit/base/codes';
+import { type Coded, type Said, withCodeOfOldText } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BaseFact } from '../../base-facts.js';
 import type { ExitStatus, PastExit } from '../../facts.js';
@@ -78,7 +78,10 @@ export interface Page {
   readonly facts?: readonly BaseFact[];
   /** The cause that an earlier page of this incident has named no longer holds. */
   readonly isCorrection?: true;
+  /** A first line and a few labelled rows. */
   readonly text: string;
+  /** Why its supervisor needs a person, or the text of its notice. No channel gets this field. */
+  readonly reason?: Said | undefined;
   /** The host of the agent that sends it. */
   readonly host?: string;
   /** The most telling of the subject's last log lines, without secrets. */

@@ -1,0 +1,62 @@
+// The layout of a page: a first line and a few labelled rows, each of a bounded length. Pure.
+
+/** A phone shows about this much of a notification. */
+export const HEADLINE_MAX = 120;
+const ROWS_MAX = 8;
+/** A row takes up to four lines on a phone. */
+export const ROW_MAX = 160;
+/** A program's own words are of little use in part. */
+export const QUOTE_MAX = 240;
+/** The way back from a change may come with a warning. */
+export const STEP_MAX = 400;
+const LABEL_WIDTH = 9;
+
+/** The rows stand in this order. */
+const LABELS = [
+  'since',
+  'cause',
+  'status',
+  'chain',
+  'log',
+  'probe',
+  'waiting',
+  'system',
+  'change',
+  'Reknit',
+  'plan',
+  'at risk',
+  'choices',
+  'to fix',
+  'more',
+] as const;
+
+export type Row = readonly [label: (typeof LABELS)[number], text: string | undefined];
+
+/** A log must not be able to add a row with a command to type. */
+const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ').trim();
+
+/** Divides a text at a space, or else between two characters. The first part and an ellipsis fit into `max`. */
+export function divided(text: string, max: number): readonly [start: string, rest: string] {
+  const space = text.lastIndexOf(' ', max - 1);
+  const start = text.slice(0, space > max / 2 ? space : Math.max(0, max - 1)).replace(/[\ud800-\udbff]$/, '');
+  return [start, text.slice(start.length).trimStart()];
+}
+
+export const clipped = (text: string, max: number): string => (text.length <= max ? text : `${divided(text, max)[0]}…`);
+
+/** Joins the first part with those of the others that still fit. */
+export function fitting(parts: readonly (string | undefined)[], max: number = ROW_MAX, joint = '; '): string | undefined {
+  const [first, ...others] = parts.filter((part) => part !== undefined && part !== '');
+  if (first === undefined) return undefined;
+  return others.reduce((text: string, part) => (`${text}${joint}${part}`.length <= max ? `${text}${joint}${part}` : text), first);
+}
+
+/** @param rows the most important first, because the last ones may be left out */
+export function laidOut(headline: string, rows: readonly Row[]): string {
+  const lines = rows
+    .flatMap(([label, text]) => (text === undefined || oneLine(text) === '' ? [] : { label, text: oneLine(text) }))
+    .slice(0, ROWS_MAX)
+    .sort((a, b) => LABELS.indexOf(a.label) - LABELS.indexOf(b.label))
+    .map(({ label, text }) => label.padEnd(LABEL_WIDTH) + clipped(text, label === 'to fix' ? STEP_MAX : QUOTE_MAX));
+  return [clipped(oneLine(headline), HEADLINE_MAX), ...lines].join('\n');
+}
