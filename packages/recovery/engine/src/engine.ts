@@ -17,9 +17,10 @@ import type {
 } from '@reknit/health';
 import { deriveConditions } from '@reknit/health';
 import type { StopOutcome } from '@reknit/model';
-import { BACKUP_SUBJECT, type Incident, isFinal, NO_STORE, onWallClock, RequestRefused, shiftedFacts } from '@reknit/model';
+import { type Incident, isFinal, NO_STORE, onWallClock, RequestRefused, shiftedFacts } from '@reknit/model';
 import type { Pause } from '@reknit/repair';
 import { type Timer, untilMultiple } from '@reknit/runtime';
+import { conditionIdOf } from './condition-id.js';
 import { createDuties, createElection } from './controller-duties.js';
 import { Executor } from './executor.js';
 import { Placement } from './fleet-duties.js';
@@ -42,7 +43,7 @@ import type { Supervisor } from './supervisor.js';
 import { Tracer } from './tracer.js';
 import { createUpstreams } from './upstreams.js';
 import { HealthWatch } from './watch/health-watch.js';
-import { conditionIdOf } from './watch/own-alarms.js';
+import { PageWatch } from './watch/page-watch.js';
 import { type SubjectExamination, type Why, whyOf } from './why.js';
 
 /** A channel that does not answer delays a stop by this much. */
@@ -56,6 +57,7 @@ export class Engine {
   readonly #reporter: Reporter;
   readonly #executor: Executor;
   readonly #problems: ProblemIncidents;
+  readonly #pages: PageWatch;
   /** This is undefined without `options.health`. */
   readonly #health: HealthWatch | undefined;
   readonly #tracer: Tracer;
@@ -71,7 +73,12 @@ export class Engine {
 
   constructor(options: EngineOptions) {
     const host = new HostContext(options);
-    const reporter = new Reporter(host, options, (incident) => executor.send(incident.subject, { kind: 'further', incident }));
+    const reporter = new Reporter(host, {
+      onEvent: options.onEvent,
+      onFurther: (incident) => executor.send(incident.subject, { kind: 'further', incident }),
+      onChange: (incident, before) => this.#pages.noteChange(incident, before),
+      onNotice: (notice) => this.#pages.notify(notice),
+    });
     const executor: Executor = new Executor(host, reporter, (trace) => {
       options.onStep?.(trace);
       host.upstreams?.updateSoon();
@@ -83,9 +90,14 @@ export class Engine {
     this.#executor = executor;
     this.#problems = new ProblemIncidents(host, reporter);
     const name = options.host ?? options.hostName ?? options.observer;
+    this.#pages = new PageWatch({
+      ...{ host, name, reporter, problems: this.#problems, channels: options.pages ?? [], fleet: options.health?.fleet },
+      evidence: () => this.evidence(),
+      otherNeeds: () => [...(this.#replication?.needs() ?? []), ...(this.#placement?.dispatcher.needs() ?? [])],
+    });
     this.#health =
       options.health &&
-      new HealthWatch({ ...options.health, host, name, executor, reporter, incidents: this.#problems, rollout: options.rollout });
+      new HealthWatch({ ...options.health, host, name, executor, reporter, pages: this.#pages, rollout: options.rollout });
     this.#tracer = new Tracer({
       host,
       name,
@@ -132,6 +144,7 @@ export class Engine {
     this.#host.jobs.begin(conditions.changed);
     this.#host.remoteJobs?.begin(conditions.changed);
     this.#reporter.sendBacklog();
+    this.#pages.delivery.begin();
     this.#checkAgain();
     this.#election.begin();
     this.#placement?.begin();
@@ -156,6 +169,7 @@ export class Engine {
     this.#duties.term.end();
     this.#host.end();
     this.#reporter.end();
+    this.#pages.delivery.end();
     this.#host.journal.sync();
     return Promise.all([this.#election.end(), this.#placement?.end(living)]).then(() => undefined);
   }
@@ -174,7 +188,7 @@ export class Engine {
       modes: this.#host.restraints.modes(),
       ...(unsharedRestraints === undefined ? {} : { unsharedRestraints }),
       ...this.moves?.status(),
-      ...this.#reporter.pager.problems(),
+      ...this.#pages.delivery.problems(),
       ...(controller === undefined ? {} : { controller }),
       ...(killSwitch === undefined ? {} : { killSwitch: { path: killSwitch.path, state: killSwitch.state } }),
     };
@@ -192,7 +206,7 @@ export class Engine {
 
   /** For how long a condition has not been ok. It is undefined for one that is expected. */
   lastingMs(conditionId: string): number | undefined {
-    return this.#health?.lastingMs(conditionId);
+    return this.#pages.lastingMs(conditionId);
   }
 
   /** Reads from the store once more, and returns all that the conditions are derived from. Never rejects. */
@@ -251,7 +265,7 @@ export class Engine {
    * @param isUndecided whether it is too early to say that a kind of problem is over
    */
   reportBackup(problems: readonly OngoingProblem[], isUndecided: (kind: string) => boolean): void {
-    if (!this.#host.hasEnded) this.#problems.report(BACKUP_SUBJECT, problems, isUndecided);
+    if (!this.#host.hasEnded) this.#problems.reportBackup(problems, isUndecided);
   }
 
   /** Examines an instance for the agent of another host. @param detail what it may learn of an instance without an incident */
@@ -442,9 +456,9 @@ export class Engine {
   /** Stops every subject, dependants first; they start again when an agent does. */
   async stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
     // A failed start ends with this stop, and its page must not wait for the next start.
-    this.#health?.reviewAlone();
+    if (!this.#host.hasEnded) this.#pages.review(this.evidence(), 'alone');
     this.#health?.noteStopOfAll();
-    const [outcomes] = await Promise.all([this.#shutdown.stopAll(by), this.#reporter.pager.whenTried(LAST_PAGES_MS)]);
+    const [outcomes] = await Promise.all([this.#shutdown.stopAll(by), this.#pages.delivery.whenTried(LAST_PAGES_MS)]);
     await this.#shutdown.awaitRestarts();
     await this.#replication?.whenExitsObserved();
     return outcomes;
@@ -473,7 +487,8 @@ export class Engine {
     this.#checking = clock.after(untilMultiple(clock, CHECK_EVERY_MS), () => {
       this.#checkAgain();
       this.#host.checkSilences();
-      this.#reporter.review();
+      this.#reporter.reviewClock();
+      if (this.#health === undefined && this.#pages.delivery.hasChannels) this.#pages.review(undefined);
       this.#executor.examiner.review();
     });
   }

@@ -237,10 +237,6 @@ export class Executor {
         return this.#reporter.publish(effect.incident, effect.change, said(effect));
       case 'tell':
         return this.#reporter.tell(subject, effect.text);
-      case 'page':
-        return this.#reporter.page(effect.incident, said(effect), effect.turn, effect.next);
-      case 'withdraw-pages':
-        return this.#reporter.pager.forget(effect.incident);
       case 'respond':
         return this.#respond(effect.request, effect.response);
       case 'lock':

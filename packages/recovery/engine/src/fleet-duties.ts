@@ -95,7 +95,6 @@ export class Placement {
       objectionTo: (subject) =>
         whyNot('relocate', { subject, asker: 'controller', view: { ...agentView(context), restraints: [] } })[0]?.text,
       policyOf: (subject) => (driver.subjects.includes(subject) ? context.policy(subject) : undefined),
-      page: (incident, reason, next) => reporter.page(incident, say('page.stranded', { reason }), 'stranded', next),
       onWritten: (incident, text) => reporter.tellForeign(incident, text),
       tell: (subject, text) => reporter.tell(subject, text),
     });

@@ -10,7 +10,9 @@
 //  4. The executor watches the process that the state names, and cancels the commands that are no longer awaited.
 //  5. The journal holds facts, not states. The next agent can go on from any prefix of a step's effects: it finds a started process
 //     by its token, repeats a stop for the same process only, and sends a driver the same order again.
+
 import { assert, unreachable } from '@reknit/base';
+import type { HeldRepair } from '@reknit/health';
 import { type Incident, sameProcess } from '@reknit/model';
 import type { Reason } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -87,6 +89,12 @@ export class Supervisor {
   /** The incident that waits for a human. */
   get handedOver(): Incident | undefined {
     return handedOverOf(this.#self);
+  }
+
+  /** It is undefined unless a step of the open incident waits, for other reasons than a person's choice. */
+  get heldRepair(): HeldRepair | undefined {
+    const { waitingStep } = this.#self;
+    return waitingStep?.incident === this.incident?.id ? waitingStep?.hold : undefined;
   }
 
   get refusal(): string | undefined {

@@ -2,8 +2,8 @@
 
 import { deriveConditions } from '@reknit/health';
 import { expect, test } from 'vitest';
-import { followUpsOf } from '../../health/src/pages/follow-ups.js';
 import { duePages, followEpisodes } from '../../health/src/pages/paging.js';
+import { followUpsOf } from '../../src/report/pages/follow-ups.js';
 import { ChangeWatch } from '../src/watch/change-watch.js';
 
 function site() {

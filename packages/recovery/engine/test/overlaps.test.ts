@@ -135,9 +135,9 @@ describe('a singleton that a new agent adopts while its host is cut off', () => 
     expect(changes).toEqual(['a driver: n1 start', 'a watchdog: n1 fence', 'b driver: n1 start']);
   });
 
-  it('is paged if it hangs in the kernel, and its successor is left alone', async () => {
+  it('is escalated if it hangs in the kernel, and its successor is left alone', async () => {
     const { log } = await adopted(after(0, fault('unkillable')), after(9500, 'sigstop'));
-    expect(log.filter((line) => line.includes(': page '))).toEqual([expect.stringMatching(/^\d+ a .*stuck in the kernel/)]);
+    expect(log.filter((line) => line.includes('escalated to a human'))).toEqual([expect.stringMatching(/^\d+ a .*stuck in the kernel/)]);
     expect(log.filter((line) => line.includes('b driver'))).toHaveLength(1);
   });
 });

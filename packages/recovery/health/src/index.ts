@@ -1,4 +1,4 @@
-export { type Account, accountAlong, accountOf, type Recorded, withCallersChanges, withChain } from './account.js';
+export { type Account, accountOf, type Recorded } from './account.js';
 export { type AccountRow, accountRows, sayAbout } from './account-rows.js';
 export { describeBriefly } from './brief.js';
 export { calleesOf } from './conditions/changes.js';
@@ -18,8 +18,6 @@ export {
   noticesAmong,
   nounOf,
   problemsAmong,
-  reasonIn,
-  STORE_ID,
   warningsAmong,
 } from './conditions/condition.js';
 export { deriveConditions, localEvidence } from './conditions/derive.js';
@@ -68,23 +66,11 @@ export { noticesToShow, summarizeHealth } from './conditions/summary.js';
 export type { Backend, FileReport, UpstreamsReport } from './conditions/upstreams-report.js';
 export { Publisher } from './incidents/publisher.js';
 export { type Chapter, chapterOf, type Mark, type Span } from './incidents/timeline.js';
-export { audienceOfConditions, joinAudiences, untoldUnder } from './pages/audience.js';
-export { type Doubt, followUpsOf, isBetterCause } from './pages/follow-ups.js';
-export { type PageContent, wordPage } from './pages/page-text.js';
-export { endOf, type Notice, type PageChannel, Pager, type PageScope, withAccount } from './pages/pager.js';
-export {
-  AFTER_CAUSE_MS,
-  covers,
-  duePages,
-  type Episodes,
-  effectsOf,
-  episodeOf,
-  followEpisodes,
-  isCleared,
-  isLasting,
-  isPageable,
-  SETTLED_MS,
-} from './pages/paging.js';
-export { describeEnd, sayProblem } from './pages/problem-text.js';
+export type { HeldRepair, IncidentChange, Need, Notice, PagerInput, PagerMemory, Subjects } from './pages/contract.js';
+export { type PageChannel, PageDelivery } from './pages/delivery.js';
+export { pageOfNotice } from './pages/openings.js';
+export { wordPage } from './pages/page-text.js';
+export { BLANK_PAGER_MEMORY, decidePages } from './pages/pager.js';
+export { duePages, type Episodes, followEpisodes } from './pages/paging.js';
 export { RefusalError, retryAfterOf } from './pages/refusal.js';
 export { type EngineStatus, isFailedJob, isGivenUp, isReady, isWell, type SubjectStatus, stateOf } from './status.js';

@@ -4,6 +4,7 @@ import type { Millis } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import type { Failover } from '@reknit/failover';
 import { labelOf } from '@reknit/failover';
+import type { Need } from '@reknit/health';
 import type { Peer } from '@reknit/model';
 import {
   amend,
@@ -68,6 +69,16 @@ export class FailoverIncident {
   get approvedGrounds(): string | undefined {
     const { open } = this;
     return open?.phase.kind === 'awaiting-approval' && isApproved(open) ? open.plan?.grounds : undefined;
+  }
+
+  need(): Need | undefined {
+    const { open: incident } = this;
+    const failover = this.#seen;
+    if (incident?.phase.kind !== 'awaiting-approval' || isApproved(incident) || failover?.stage !== 'awaiting-approval')
+      return undefined;
+    const reason = say('page.failover-approval', { reason: say('promotion.needs-approval', { reason: failover.detail }) });
+    const next = this.#choices[0]?.command ?? approveCommand(incident);
+    return { kind: 'approval', incident, fingerprint: incident.phase.fingerprint, reason, next };
   }
 
   /** @param hasReplica a replica streams from this instance */
@@ -186,7 +197,7 @@ export class FailoverIncident {
 
   /** An approval is bound to the grounds and not to a time, so a plan that has expired is simply offered again. */
   #ask(failover: Failover): void {
-    const { host, reporter } = this.#options;
+    const { host } = this.#options;
     const [open, at] = [this.open, host.stamp()];
     if (open === undefined || (open.phase.kind !== 'planned' && open.phase.kind !== 'awaiting-approval')) return;
     if (open.phase.kind === 'awaiting-approval' && open.plan?.grounds === failover.grounds && at < open.phase.expiresAt)
@@ -196,12 +207,6 @@ export class FailoverIncident {
     const waiting = enter(planned, { kind: 'awaiting-approval', at, fingerprint, expiresAt: at + host.settings.approvalMs });
     const choices = this.#choices.length === 0 ? '' : `. Of your choices, ${describeChoices(this.#choices, host.wall())}`;
     const text = `there is no primary, and the plan needs an approval because ${failover.detail}. The plan: ${describe(planned.plan)}${choices}`;
-    reporter.page(
-      waiting,
-      say('page.failover-approval', { reason: say('promotion.needs-approval', { reason: failover.detail }) }),
-      fingerprint,
-      this.#choices[0]?.command ?? approveCommand(waiting),
-    );
     this.#publish(waiting, `${text}: ${approveCommand(waiting)}`);
   }
 

@@ -1,9 +1,10 @@
 // Runs a role machine for each database instance of this host, and carries their reports to each other and to the other hosts.
+
 import { type Millis, pollFor, toHex } from '@reknit/base';
 import type { HeardReport, InstanceBackup, RoleReport, RoleView, SwitchoverOrder } from '@reknit/failover';
 import { FRESH_INSPECTION_MS, isKeptInPlace, lostByChange, mayBePrimary, whyUnsaved, writesOf } from '@reknit/failover';
 import type { FleetLink } from '@reknit/fleet';
-import type { RoleHold, SubjectStatus } from '@reknit/health';
+import type { Need, RoleHold, SubjectStatus } from '@reknit/health';
 import { isReporting } from '@reknit/health';
 import { FRESH_MS } from '@reknit/model';
 import { sleep } from '@reknit/runtime';
@@ -166,6 +167,11 @@ export class Replication implements RoleControl {
   reports(): readonly RoleReport[] {
     const { defects } = this.#context.host;
     return [...this.#instances].flatMap(([subject, instance]) => defects.guard(subject, () => instance.report()) ?? []);
+  }
+
+  /** The failovers that wait for an approval. */
+  needs(): readonly Need[] {
+    return [...this.#instances.values()].flatMap(({ incident }) => incident.need() ?? []);
   }
 
   reportsOf(component: string): readonly RoleReport[] {

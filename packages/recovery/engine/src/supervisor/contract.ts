@@ -203,9 +203,6 @@ export type Response =
   | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'held'; readonly objection: Objection };
 
-/** The turn of a page about a restart that would be in vain. Another page may have told of the same cause. */
-export const WITHHELD_TURN = 'withheld';
-
 export type Effect =
   | { readonly kind: 'journal'; readonly entry: SubjectEntry | { readonly kind: 'handed-over'; readonly id: string } }
   /** Makes the journal durable, where a record must outlast a power cut though no change follows at once. */
@@ -219,15 +216,6 @@ export type Effect =
     } & Coded)
   /** A decision, kept for `why`. */
   | { readonly kind: 'tell'; readonly text: string }
-  /** Each `turn` of an incident is paged once. */
-  | ({
-      readonly kind: 'page';
-      readonly incident: Incident;
-      readonly text: string;
-      readonly turn: string;
-      readonly next?: string;
-    } & Coded)
-  | { readonly kind: 'withdraw-pages'; readonly incident: string }
   | { readonly kind: 'respond'; readonly request: number; readonly response: Response }
   /** Asks for the group's repair lock, or gives it back. The view tells who holds it. */
   | { readonly kind: 'lock' | 'unlock' }

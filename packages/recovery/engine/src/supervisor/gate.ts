@@ -1,18 +1,14 @@
 // Asks `whyNot` before a step of a ladder, and sets in motion what would end a reason: it finds out what the step would cost, asks
-// for the approval, takes the repair lock, or pages.
+// for the approval, or takes the repair lock.
 
 import type { Millis } from '@reknit/base';
 import { joined, say } from '@reknit/base/codes';
 import type { Action, Foresight } from '@reknit/model';
 import { fingerprintOf, isApproved, type Reason, reasonOf, reasonsBut } from '@reknit/repair';
-import { type WantedStep, WITHHELD_TURN } from './contract.js';
+import type { WantedStep } from './contract.js';
 import * as record from './incident-record.js';
 import type { Step } from './step.js';
 
-/** An operator is told about a repair that is held this long. Other repairs and most cooldowns end sooner. */
-const HELD_LONG_MS: Millis = 5 * 60_000;
-/** Only a person can remove a cause outside the program, unless it passes within this time. */
-const OUTSIDE_CAUSE_MS: Millis = 10_000;
 /** The cost changes with each member that comes back, and an operator should not read an outdated one for long. */
 const FORESEE_EVERY_MS: Millis = 10_000;
 /** Each question to the guard probes the other instances. */
@@ -37,7 +33,7 @@ export function isRefusal(step: Step, reasons: readonly Reason[]): boolean {
   return step.isRetryOfOrder && reasonsBut(reasons, 'repair-lock').length > 0;
 }
 
-/** A human is paged when the step has waited for long, unless a human wanted that. */
+/** Notes why and for how long the step has been waiting, unless a human wanted that. */
 export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[]): void {
   const { incident, now } = step;
   const [first] = reasons;
@@ -46,13 +42,12 @@ export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[])
   if (first === undefined || isByChoice) return;
   const { outsideCause, findings, trial } = step.view.hostView(step.state, step.memory);
   // After a trial that has helped, it only waits for its turn.
-  const heldMs = Math.abs(now - (trial?.kind === 'helped' ? trial.at : (incident.moments.detected ?? now)));
+  const waitedMs = Math.abs(now - (trial?.kind === 'helped' ? trial.at : (incident.moments.detected ?? now)));
   const isShared = reasonOf(reasons, 'outside-cause', 'trial') !== undefined;
   const needsPerson =
     first.kind === 'outside-cause' && [outsideCause, findings?.faultyCallee].some((each) => each && each.goneAt === undefined);
-  if (heldMs < (needsPerson ? OUTSIDE_CAUSE_MS : HELD_LONG_MS)) return;
-  const turn = isShared ? WITHHELD_TURN : 'held';
-  step.emit({ kind: 'page', incident, ...say('page.restrained', { reason: joined(reasons) }), turn, next: first.next });
+  const reason = say('page.restrained', { reason: joined(reasons) });
+  step.self.waitingStep = { wanted, incident: incident.id, hold: { reason, next: first.next, waitedMs, needsPerson, isShared } };
 }
 
 /** Returns undefined if no step waits. It has no effects. */
@@ -87,16 +82,13 @@ function whyNotStep(step: Step, { action, diagnosis, lacksQuorum = false, loss, 
   return reasonsBut(step.whyNot(action, isSilent ? { ...found, condition: 'silent' } : found), 'restart-budget');
 }
 
-/** Pages once for each plan, and renews the question when it has expired. */
+/** Asks once for each plan, and renews the question when it has expired. */
 function askForApproval(step: Step): void {
   const { open: incident } = step;
   if (incident === undefined) return;
   const { phase } = incident;
   const fingerprint = fingerprintOf(incident);
   if (phase.kind === 'awaiting-approval' && phase.fingerprint === fingerprint && phase.expiresAt > step.now) return;
-  // The page does not show the plan, and nobody should approve one unseen.
-  const next = `reknit incident ${incident.id}`;
-  step.emit({ kind: 'page', incident, ...say('page.approval', { subject: step.subject }), turn: fingerprint, next });
   record.awaitApproval(step, fingerprint);
 }
 

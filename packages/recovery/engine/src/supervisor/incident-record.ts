@@ -278,7 +278,6 @@ export function reject(step: Step, by: string, reason: string): void {
 
 export function acknowledge(step: Step, by: string): void {
   change(step, { acknowledged: { by, at: step.now } }, `acknowledged by ${by}: no more pages will be sent`);
-  step.emit({ kind: 'withdraw-pages', incident: step.incident.id });
 }
 
 // The steps of the plan. Each is published before it is carried out, with the process that it is meant for.
@@ -389,14 +388,11 @@ export function resolve(step: Step): void {
   close(step, { kind: 'resolved', at: step.now, by, boot }, `${HOW_RESOLVED[by]}: ${describeMoments(step.incident)}`);
 }
 
-/** Pages before it records the escalation, because the next agent assumes that a recorded one was paged. */
 export function escalate(step: Step, cause: Wording): void {
-  const { incident } = step;
   // The command that a page or a record advises follows from this text.
   const isRepeatedJob = step.policy.oneShot === true && step.view.hostView(step.state, step.memory).isRepeatedJob === true;
   const advice = 'restraint.job-not-retried';
   const { text, ...coded } = isRepeatedJob && !means(cause, advice) ? joined([cause, say(advice)]) : said(cause);
-  step.emit({ kind: 'page', incident, text, ...coded, turn: `${incident.attempt}` });
   close(step, { kind: 'escalated', at: step.now, reason: text, ...coded }, `escalated to a human: ${text}`);
 }
 

@@ -329,7 +329,7 @@ export function retryRefusedStart(step: Step, reason: string): void {
   giveUp(step, evidence);
 }
 
-/** Pages a human. It stays down until it is started by hand, or by the engine where another start may help. */
+/** Leaves it to a human. It stays down until it is started by hand, or by the engine where another start may help. */
 export function giveUp(step: Step, reason: Wording): void {
   step.self.waitingStep = undefined;
   halt(step, { at: step.now, reason: textOf(reason), ...codeAndValues(reason), ...(mayRetry(step) ? { retries: true } : {}) });
@@ -342,9 +342,6 @@ export function halt(step: Step, wanted: Halt): void {
   const forbidden = retries ? whyNoRetry(step) : undefined;
   if (forbidden !== undefined) {
     const { text, ...coded } = say('incident.retries-ended', { restraint: forbidden, reason: why });
-    // The person who got the first page may be counting on the retries, so their end is paged too.
-    if (step.handedOver !== undefined)
-      step.emit({ kind: 'page', incident: step.handedOver, text, ...coded, turn: 'retries-ended' });
     return halt(step, { at: step.now, reason: text, ...coded });
   }
   // The halt is written before the incident says so. Without it the next agent would simply start the subject.

@@ -1,6 +1,8 @@
 // One step of a supervisor while it is being decided: what the decisions read, and the effects that they have had so far. A journal
 // entry counts in `memory` at once, so later decisions of the same step see it.
+
 import { assert, type Millis } from '@reknit/base';
+import type { HeldRepair } from '@reknit/health';
 import type { Foresight, Hook, Policy } from '@reknit/model';
 import { type Incident, isClosed, isFence, isFinal, type SubjectEntry, type SubjectMemory, withEntry } from '@reknit/model';
 import { type Asker, type HostView, type Intent, type Reason, whyNot } from '@reknit/repair';
@@ -35,8 +37,8 @@ export interface SupervisorState {
   isOperatorWaiting: boolean;
   /** The incident for which an earlier agent had begun a start. */
   resumedStart: string | undefined;
-  /** The step that waits for its reasons to end. The reasons themselves are never stored. */
-  waitingStep: { readonly wanted: WantedStep; readonly incident: string } | undefined;
+  /** The step that waits for its reasons to end. Decisions find the reasons anew, and only the pager reads `hold`. */
+  waitingStep: { readonly wanted: WantedStep; readonly incident: string; readonly hold?: HeldRepair } | undefined;
   /** The trial restarts that were left out, because the next process could not have started. */
   refusedTrials?: { readonly incident: string; readonly count: number; readonly lastAt: number };
   foreseen: { readonly at: number; readonly incident: string; readonly foresight: Foresight | undefined } | undefined;

@@ -6,12 +6,11 @@ import { EVERYTHING } from '@reknit/model';
 import { sleep, type Timer } from '@reknit/runtime';
 import type { Executor } from '../executor.js';
 import type { HostContext } from '../host-context.js';
-import type { ProblemIncidents } from '../problem-incidents.js';
 import type { Reporter } from '../reporter.js';
-import { Alarms } from './alarms.js';
 import { ChangeWatch, type ChangeWatchOptions } from './change-watch.js';
 import { DropoutCounter } from './dropouts.js';
 import type { HealthOptions } from './options.js';
+import type { PageWatch } from './page-watch.js';
 import { ShardWatch } from './shard-watch.js';
 import { StoreProbe } from './store-probe.js';
 import { maintenanceLeft, subjectReport, withBoundedFacts } from './subject-report.js';
@@ -29,19 +28,16 @@ export interface HealthWatchOptions extends HealthOptions, Pick<ChangeWatchOptio
   readonly name: string;
   readonly executor: Executor;
   readonly reporter: Reporter;
-  readonly incidents: ProblemIncidents;
+  readonly pages: PageWatch;
 }
 
 export class HealthWatch {
   readonly #options: HealthWatchOptions;
   readonly #probe: StoreProbe;
   readonly #shards: ShardWatch | undefined;
-  readonly #alarms: Alarms;
   readonly #dropouts: DropoutCounter = new DropoutCounter();
   readonly #changes: ChangeWatch;
   readonly #beganAt: Millis;
-  /** What the alarms have last reviewed. */
-  #reviewed: HealthEvidence | undefined;
   #timer: Timer | undefined;
   /** The report from before the supervisors were released. The other hosts get it when this agent leaves. */
   #last: HostReport | undefined;
@@ -56,7 +52,6 @@ export class HealthWatch {
       isDrained: (subject) => options.isDrained?.(subject) === true,
     };
     this.#shards = shards && new ShardWatch({ ...shards, host, name, reporter, fleet });
-    this.#alarms = new Alarms({ ...options, evidence: () => this.#evidenceForReview() });
     this.#changes = new ChangeWatch(options);
     this.#beganAt = host.runtime.clock.now();
   }
@@ -65,18 +60,14 @@ export class HealthWatch {
     this.#probe.readIfDue();
     this.#shards?.lookIfDue();
     this.#dropouts.look(this.#options.fleet?.hosts() ?? [], this.#options.host.runtime.clock.now());
-    const conditions = this.#alarms.review();
-    this.#changes.review(this.#reviewed!, conditions);
+    const evidence = this.evidence();
+    const conditions = this.#options.pages.review(evidence);
+    this.#changes.review(evidence, conditions);
     const isWell = conditions.every(({ state }) => state === 'ok');
     const { runtime, settings } = this.#options.host;
     const calmMs = Math.max(this.#onlyWatches ? WATCHING_EVERY_MS : REVIEW_EVERY_MS, settings.probeEveryMs);
     // A watch may show a broken service for weeks, so it keeps its slow pace then too.
     this.#timer = runtime.clock.after(isWell || calmMs > REVIEW_EVERY_MS ? calmMs : URGENT_EVERY_MS, () => this.begin());
-  }
-
-  /** Sends what is due without waiting for the other hosts to agree, because this agent is about to stop. */
-  reviewAlone(): void {
-    if (this.#last === undefined) this.#alarms.review('alone');
   }
 
   /** Owned services get no mark when everything is stopped, so a host that has no others needs to be told. */
@@ -106,10 +97,6 @@ export class HealthWatch {
     return this.#probe.haveMembersServedSince(askedAt);
   }
 
-  lastingMs(conditionId: string): Millis | undefined {
-    return this.#alarms.lastingMs(conditionId);
-  }
-
   evidence(): HealthEvidence {
     const { host, name, fleet } = this.#options;
     const { clock } = host.runtime;
@@ -133,13 +120,8 @@ export class HealthWatch {
     return fleet === undefined && host.supervisors.size > 0 && [...host.supervisors.keys()].every(isWatched);
   }
 
-  #evidenceForReview(): HealthEvidence {
-    this.#reviewed = this.evidence();
-    return this.#reviewed;
-  }
-
   #gather(): HostReport {
-    const { host, executor, reporter, backup, certificates } = this.#options;
+    const { host, executor, pages, backup, certificates } = this.#options;
     const supervisors = [...host.supervisors.values()];
     const replicas = host.roles.reports();
     const isStopped = (subject: string): boolean => host.recall(subject).mark?.endsWithAgent === true;
@@ -173,8 +155,8 @@ export class HealthWatch {
       upstreams: host.upstreams?.report(),
       hold: host.places.promises?.report(),
       dropouts: this.#dropouts.report(this.#options.name, host.runtime.clock.now()),
-      canPage: reporter.pager.hasChannels,
-      alarms: this.#alarms.shared,
+      canPage: pages.delivery.hasChannels,
+      alarms: pages.alarms,
     };
   }
 }

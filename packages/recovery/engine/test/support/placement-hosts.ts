@@ -93,8 +93,17 @@ export class PlacementHosts {
       lossWithout: async () => this.loss,
       objectionTo: () => undefined,
       onWritten: (_incident, text) => void told.push(text),
-      page: (incident, { text }, next) => void this.pages.push({ incident, text, next }),
     });
+    // The pager reads the needs twice a second, and pages each once.
+    const paged = new Set<string>();
+    const review = (): void => {
+      for (const { incident, reason, next } of dispatcher.needs().filter((each) => !paged.has(each.incident.id))) {
+        paged.add(incident.id);
+        this.pages.push({ incident, text: reason.text, next: next! });
+      }
+      if (agent.alive) this.world.clock.after(500, review);
+    };
+    review();
     const self: PlacementHost = {
       places,
       running,

@@ -70,7 +70,7 @@ function spokenEffect(effect: StepTrace['effects'][number]): string {
   if (effect.kind === 'journal') return `journal ${effect.entry.kind}`;
   if (effect.kind === 'publish')
     return `publish${effect.change === 'phase' ? ` [${effect.incident.phase.kind}]` : ''} ${short(effect.text)}`;
-  if (effect.kind === 'tell' || effect.kind === 'page') return `${effect.kind} ${short(effect.text)}`;
+  if (effect.kind === 'tell') return `${effect.kind} ${short(effect.text)}`;
   if (effect.kind === 'respond') return `respond ${effect.response.kind}`;
   if (effect.kind !== 'command') return effect.kind;
   const { command, id, delayMs } = effect;

@@ -6,8 +6,8 @@
 // instances.
 
 import type { Millis } from '@reknit/base';
-import { joined, type Said, say } from '@reknit/base/codes';
-import type { HostEvidence } from '@reknit/health';
+import { joined, say } from '@reknit/base/codes';
+import type { HostEvidence, Need } from '@reknit/health';
 import type { CallOptions, DataLoss, KeyValue, Policy, Transaction, Write } from '@reknit/model';
 import { componentOf, decodeIncident, encodeIncident, enter, type Incident, incidentKey, isFinal } from '@reknit/model';
 import type { Clock } from '@reknit/runtime';
@@ -40,8 +40,6 @@ export interface DispatcherOptions extends RecordSource {
   readonly objectionTo: (subject: string) => string | undefined;
   readonly onWritten: (incident: Incident, text: string) => void;
   readonly tell: (subject: string, text: string) => void;
-  /** Tells a human that an instance runs nowhere. Called again for the same incident by each new controller. */
-  readonly page?: (incident: Incident, reason: Said, next: string) => void;
 }
 
 type Read<Value> = { readonly value: Value; readonly modRevision: number };
@@ -66,8 +64,10 @@ export class Dispatcher {
   /** The monotonic time at which a round first found each host's hold gone. */
   readonly #missingSince: Map<string, Millis> = new Map();
 
-  /** The incident for which this agent has paged, by subject. */
-  readonly #paged: Map<string, string> = new Map();
+  /** The last report that each subject runs nowhere. */
+  readonly #reported: Map<string, Need> = new Map();
+  /** The subjects that ran nowhere in the last round. */
+  #stranded: readonly string[] = [];
   /** The last loss for which each subject was left on its lost host. */
   readonly #losses: Map<string, string | undefined> = new Map();
 
@@ -80,6 +80,12 @@ export class Dispatcher {
   /** True if it may run on several hosts. The host that takes it then finishes its open incident. */
   hasPlace(subject: string): boolean {
     return this.#read.records.has(placeKey(subject));
+  }
+
+  /** The instances that run nowhere until a person acts. Only the controller knows of them. */
+  needs(): readonly Need[] {
+    if (this.#options.election.epoch() === undefined) return [];
+    return this.#stranded.flatMap((subject) => this.#reported.get(subject) ?? []);
   }
 
   async #work(controllerEpoch: number): Promise<void> {
@@ -110,16 +116,17 @@ export class Dispatcher {
     const due: Stranded[] = [];
     for (const stranded of strandedAmong(question)) if (await isDue(stranded.place)) due.push(stranded);
     for (const stranded of due) await this.#report(stranded, due, controllerEpoch);
+    this.#stranded = due.map(({ place }) => place.subject);
     for (const place of places)
       if (place.where.kind === 'at' && held.has(place.where.host))
         await this.#closeReport(place, place.where.host, controllerEpoch);
   }
 
-  /** The place names the incident, so that it is written once. The page follows the write, and a controller may die between them. */
+  /** The place names the incident, so that it is written once, whichever controller reports it. */
   async #report({ place, reason, next }: Stranded, all: readonly Stranded[], controllerEpoch: number): Promise<void> {
-    const { onWritten, page } = this.#options;
+    const { onWritten } = this.#options;
     const { subject, where, stranded } = place;
-    if (stranded !== undefined && this.#paged.get(subject) === stranded) return;
+    if (stranded !== undefined && this.#reported.get(subject)?.incident.id === stranded) return;
     const from = lastHostOf(where);
     let incident = stranded === undefined ? undefined : (await this.#open(incidentKey(stranded)))?.value;
     if (incident === undefined) {
@@ -128,18 +135,18 @@ export class Dispatcher {
       incident = written.incident;
       onWritten(incident, `${subject}: ${reason.text}`);
     }
-    // One page tells of all instances of a component that the same host has left. The next one is paged once this one runs.
+    // One report tells of all instances of a component that the same host has left. The next one is reported once this one runs.
     const alike = all.map((each) => each.place).filter((each) => each !== place && isAlike(each, place));
-    if (alike.some((each) => this.#isPaged(each))) return;
+    if (alike.some((each) => this.#isReported(each))) return;
     const others = alike.length === 0 ? [] : [`the same goes for ${alike.map((each) => each.subject).join(', ')}`];
-    page?.(incident, joined([say('instance.named', { name: subject, reason }), ...others]), next);
-    this.#paged.set(subject, incident.id);
+    const told = say('page.stranded', { reason: joined([say('instance.named', { name: subject, reason }), ...others]) });
+    this.#reported.set(subject, { kind: 'stranded', incident, reason: told, next });
   }
 
   /** A place that was read before its incident was written does not name that yet. */
-  #isPaged({ subject, stranded }: Place): boolean {
-    const paged = this.#paged.get(subject);
-    return paged !== undefined && (stranded === undefined || stranded === paged);
+  #isReported({ subject, stranded }: Place): boolean {
+    const reported = this.#reported.get(subject)?.incident.id;
+    return reported !== undefined && (stranded === undefined || stranded === reported);
   }
 
   /** A move has closed the incident already; the return of its host has not. */
@@ -147,7 +154,7 @@ export class Dispatcher {
     if (stranded === undefined) return;
     const expiry = this.#expiry(await this.#open(incidentKey(stranded)), `it is assigned to ${host} again`);
     await this.#commit(controllerEpoch, place, expiry);
-    this.#paged.delete(place.subject);
+    this.#reported.delete(place.subject);
   }
 
   #noteMissing(hosts: ReadonlySet<string>, held: ReadonlySet<string>): void {

@@ -2,12 +2,14 @@
 import type { HumanPage as Page, PageAudience } from '@reknit/model';
 import type { HealthCondition } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
-import { covers, isUrgent } from './paging.js';
+import { covers, effectsOf, isPageable, isUrgent } from './paging.js';
 
 /** What a channel has asked for. Without a list it takes all. */
 export interface PageFilter {
   readonly severities?: readonly PageAudience['severity'][] | undefined;
   readonly components?: readonly string[] | undefined;
+  /** Its service keeps one alert for each incident, so it must hear when a warning becomes critical. */
+  readonly tracksAlerts?: boolean | undefined;
 }
 
 /** Users fail, or data are at risk now. Anything else will break later, or has lost its redundancy or its backup. */
@@ -23,10 +25,23 @@ export const audienceOfConditions = (conditions: readonly HealthCondition[]): Pa
 });
 
 /** The audience of an incident only grows, so whoever has heard of it also hears how it goes on. */
-export const joinAudiences = (...all: readonly PageAudience[]): PageAudience => ({
+const joinAudiences = (...all: readonly PageAudience[]): PageAudience => ({
   severity: all.some(({ severity }) => severity === 'critical') ? 'critical' : 'warning',
   components: [...new Set(all.flatMap(({ components }) => components))].sort(),
 });
+
+/** A page is critical unless its conditions show that it is not. @param component that of its subject, if that is an instance */
+export function audienceOfPage(
+  { conditions: ids = [], outage }: { readonly conditions?: readonly string[] | undefined; readonly outage?: true | undefined },
+  all: readonly HealthCondition[],
+  component: string | undefined,
+): PageAudience {
+  const named = all.filter(({ id }) => ids.includes(id));
+  return joinAudiences(audienceOfConditions([...named, ...effectsOf(named[0], all).filter(isPageable)]), {
+    severity: named.length > 0 && outage !== true ? 'warning' : 'critical',
+    components: component === undefined ? [] : [component],
+  });
+}
 
 const isSame = (one: PageAudience, other: PageAudience): boolean =>
   one.severity === other.severity && one.components.join() === other.components.join();
@@ -59,17 +74,13 @@ export function untoldUnder(
 const wants = ({ severities, components }: PageFilter, audience: PageAudience): boolean =>
   (severities?.includes(audience.severity) ?? true) && (components?.some((name) => audience.components.includes(name)) ?? true);
 
-/** A page without an audience goes to every channel. @param tracksSeverity the channel keeps an alert, whose severity it must raise */
-export function isMeantFor(
-  { audiences, isWidening }: Pick<Page, 'audiences' | 'isWidening'>,
-  filter: PageFilter,
-  tracksSeverity: boolean,
-): boolean {
+/** A page without an audience goes to every channel. */
+export function isMeantFor({ audiences, isWidening }: Pick<Page, 'audiences' | 'isWidening'>, filter: PageFilter): boolean {
   if (audiences === undefined) return true;
   if (!audiences.some((each) => wants(filter, each))) return false;
   const earlier = audiences.slice(0, -1);
   if (isWidening !== true || !earlier.some((each) => wants(filter, each))) return true;
-  return tracksSeverity && earlier.at(-1)?.severity !== audiences.at(-1)?.severity;
+  return filter.tracksAlerts === true && earlier.at(-1)?.severity !== audiences.at(-1)?.severity;
 }
 
 /** The fields that a channel gets in the place of `audiences`. */

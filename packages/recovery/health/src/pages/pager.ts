@@ -1,350 +1,53 @@
-// Delivers pages to humans. A page is journalled before it is sent and again once it was accepted, so that it arrives at
-// least once. Its key lets the receiver drop duplicates.
+// The pager: the one function that decides which pages are opened, corrected or ended. It is pure, and a page is complete when it
+// returns. What must not be paged yet is simply not returned, and is looked at again in the next review.
+//
+// Hosts that reach each other agree on one page for each cause without a quorum. A host proposes its page in its report, and sends
+// it a moment later, unless a host that goes first has proposed one too.
+import type { PagerInput, PagerMemory, PagerOutput } from './contract.js';
+import { correctPages } from './corrections.js';
+import { endClearedPages, endPagesOfFinishedIncidents, isOnProbation, noteCleared } from './endings.js';
+import { openForConditions, openForDecisions, openForFailures } from './openings.js';
+import { alarmsOfOthers } from './other-hosts.js';
+import { ownAlarms } from './own-alarms.js';
+import { followEpisodes } from './paging.js';
+import { Review } from './review.js';
 
-import { backOffMs, type Millis } from '@reknit/base';
-import type { Coded, Said } from '@reknit/base/codes';
-import type { Journal, JournalEntry, HumanPage as Page, PageAudience, RootCause } from '@reknit/model';
-import { commandInViewOf, isFinal } from '@reknit/model';
-import type { Runtime, Timer } from '@reknit/runtime';
-import type { Account } from '../account.js';
-import { describeAudience, isMeantFor, type PageFilter, withAudience } from './audience.js';
-import { retryAfterOf } from './refusal.js';
-
-/** A way to deliver pages, such as a webhook or a command. `send` rejects if the page was not accepted. */
-export interface PageChannel extends PageFilter {
-  /** The name for `why` and the log. */
-  readonly name: string;
-  /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage, or of a job's failure. */
-  readonly resolved?: boolean | undefined;
-  /** Its service keeps one alert for each incident, so it must hear when a warning becomes critical. */
-  readonly tracksAlerts?: boolean | undefined;
-  /** Its service forgets alerts, so the last page of each open incident is sent again and again. */
-  readonly needsRepeats?: boolean | undefined;
-  send(page: Page): Promise<void>;
-  /** Says what went wrong with the last page that it has accepted, such as a proxy that had to be bypassed. */
-  warning?(): string | undefined;
-}
-
-/** Something that a human must act on although it is no incident, such as a certificate that will expire. */
-export interface Notice extends Said, Pick<Page, 'lastsWhile'> {
-  /** What it is about. A page carries it in place of an incident's id, too. */
-  readonly subject: string;
-  /** It tells this notice from others about the same subject. */
-  readonly key: string;
-
-  /** The command to type. */
-  readonly next: string;
-}
-
-export type PageScope = Pick<Page, 'conditions' | 'outage' | 'rootCause' | 'facts' | 'isCorrection' | 'audiences' | 'isWidening'>;
-
-export interface PagerOptions {
-  readonly runtime: Pick<Runtime, 'clock'>;
-  readonly journal: Journal;
-  readonly channels: readonly PageChannel[];
-  /** Without it every page goes to all channels. */
-  readonly audienceOf?: (page: Page) => PageAudience;
-  /** A job serves nobody, so its failure is what an outage is to a service. */
-  readonly isJob?: (subject: string) => boolean;
-  /** Without it a page keeps its text. */
-  readonly word?: (page: Page) => string;
-  readonly onTold: (page: Page, text: string) => void;
-}
-
-const RETRY_MS = {
-  first: 1000,
-  /** A human is not reached sooner by asking more often. */
-  max: 5 * 60_000,
+export const BLANK_PAGER_MEMORY: PagerMemory = {
+  episodes: new Map(),
+  writableSince: new Map(),
+  doubts: new Map(),
+  open: [],
+  proposals: new Map(),
+  clearedSince: new Map(),
+  coveredAt: new Map(),
+  keptTold: new Map(),
+  sendingSince: new Map(),
+  heirs: new Map(),
 };
-/** Prometheus repeats its alerts as often. */
-const REPEAT_EVERY_MS: Millis = 60_000;
 
-/** The fields that make a page the announcement of an incident's end. */
-export const endOf = (incident: string, at: number): Pick<Page, 'key' | 'at' | 'incident' | 'next' | 'resolved'> => ({
-  key: `${incident}/resolved`,
-  at,
-  incident,
-  next: `reknit incident ${incident}`,
-  resolved: true,
-});
+export function decidePages(before: PagerMemory, input: PagerInput): PagerOutput {
+  const { now, conditions } = input;
+  const review = new Review(before, input);
 
-/** Adds the account to a supervisor's page. */
-export function withAccount(page: Page, account: Account): Page {
-  const { rootCause } = account;
-  if (rootCause === undefined) return { ...page, ...account };
-  const { subject, next } = page;
-  return {
-    ...page,
-    ...account,
-    ...(next !== undefined && { next: commandInViewOf(rootCause, next, subject) }),
-  };
-}
+  // These two depend on no other page, and change what the open pages cover.
+  endPagesOfFinishedIncidents(review);
+  openForDecisions(review);
 
-/** An alert is routed by what is wrong at the root, whichever host reports it. */
-const codeAtRoot = (cause: RootCause | undefined): string | undefined =>
-  (cause?.code === 'cause.chain' && (cause.values?.cause as Coded | undefined)?.code) || cause?.code;
+  const own = ownAlarms(review);
+  const others = alarmsOfOthers(review);
+  noteCleared(review, [...own, ...others.open]);
+  const open = [...own, ...others.open].filter((alarm) => !isOnProbation(review, alarm));
+  const fresh = open.filter(({ incident }) => !before.open.some((known) => known.incident === incident));
+  review.memory.open = open;
+  review.memory.episodes = followEpisodes(before.episodes, { now, conditions, alarms: open }, fresh);
+  review.expected.push(...open, ...others.coming);
 
-const isFor = (channel: PageChannel, page: Pick<Page, 'audiences' | 'isWidening'>): boolean =>
-  isMeantFor(page, channel, channel.tracksAlerts === true);
+  openForFailures(review);
+  correctPages(review, own);
+  openForConditions(review);
+  endClearedPages(review, [...own, ...others.inherited]);
 
-const asSent = ({ lastsWhile: _, reason: _reason, isWidening: _widens, audiences, ...page }: Page): Page => ({
-  ...page,
-  ...describeAudience(audiences),
-});
-
-const paged = ({ key }: Page): JournalEntry => ({ kind: 'paged', key });
-
-function warningsOf(channel: PageChannel): readonly string[] {
-  const warning = channel.warning?.();
-  return warning === undefined ? [] : [`${channel.name} accepted its last page, but ${warning}`];
-}
-
-export class Pager {
-  readonly #options: PagerOptions;
-  /** The deliveries, by page and channel, of pages that another channel has not accepted yet. */
-  readonly #told: Set<string> = new Set();
-  /** The channels whose service has asked for a pause, with the timer that ends it. */
-  readonly #paused: Map<PageChannel, Timer> = new Map();
-  #timer: Timer | undefined;
-  #repeatTimer: Timer | undefined;
-  #isRepeatDue = false;
-  #sending = false;
-  /** The latest attempt to send all waiting pages. */
-  #attempt: Promise<void> = Promise.resolve();
-  #refusal: string | undefined;
-  #failures = 0;
-  #ended = false;
-
-  constructor(options: PagerOptions) {
-    this.#options = options;
-  }
-
-  get hasChannels(): boolean {
-    return this.#options.channels.length > 0;
-  }
-
-  /** The page is durable when this returns. It takes the place of a held page of its incident. */
-  page(page: Page): void {
-    const { journal } = this.#options;
-    if (!this.hasChannels || this.#ended) return;
-    for (const { key, incident } of this.held())
-      if (incident === page.incident && key !== page.key) journal.note({ kind: 'paged', key });
-    const routing = page.held || page.resolved ? {} : { alertCode: this.#alertCodeOf(page), audiences: this.#audiencesOf(page) };
-    const text = (page.held ? undefined : this.#options.word?.(page)) ?? page.text;
-    journal.commit({ kind: 'page', page: { ...page, ...routing, text } });
-    this.begin();
-  }
-
-  #audiencesOf(page: Page): Page['audiences'] {
-    const { journal, audienceOf } = this.#options;
-    if (page.audiences !== undefined || audienceOf === undefined) return page.audiences;
-    const earlier = page.incident === page.subject ? undefined : journal.memory.unresolvedPages.get(page.incident);
-    // An earlier page without an audience has gone to all channels.
-    if (earlier !== undefined && earlier.held !== true && earlier.audiences === undefined) return undefined;
-    return withAudience(earlier?.audiences ?? [], audienceOf(page));
-  }
-
-  /** Returns the audiences of a further page, if a channel must hear that an open incident concerns more by now. */
-  widen({ audiences: earlier }: Page, present: PageAudience): Page['audiences'] {
-    const audiences = earlier && withAudience(earlier, present);
-    const isNews = (channel: PageChannel): boolean => isFor(channel, { audiences, isWidening: true });
-    return audiences !== earlier && this.#options.channels.some(isNews) ? audiences : undefined;
-  }
-
-  /** The first page of an incident decides. A notice has no incident, and stands alone. */
-  #alertCodeOf({ incident, subject, code, rootCause }: Page): string | undefined {
-    const earlier = this.#options.journal.memory.unresolvedPages.get(incident);
-    return earlier === undefined || earlier.held === true || incident === subject
-      ? (codeAtRoot(rootCause) ?? code)
-      : earlier.alertCode;
-  }
-
-  /** The pages that wait for `release`. */
-  held(): readonly Page[] {
-    return [...this.#options.journal.memory.pages.values()].filter(({ held }) => held === true);
-  }
-
-  release({ held: _, ...page }: Page, scope: PageScope): void {
-    this.page({ ...page, ...scope });
-  }
-
-  /** A page counts as sent once one channel has accepted it. */
-  stageOf({ key }: Page): 'sending' | 'sent' {
-    const { journal, channels } = this.#options;
-    return !journal.memory.pages.has(key) || channels.some((_, index) => this.#told.has(`${key} ${index}`)) ? 'sent' : 'sending';
-  }
-
-  /** Announces once the end of every paged incident that is over. The announcement is durable when this returns. */
-  resolve(at: number, isOver: (page: Page) => boolean): void {
-    const { journal } = this.#options;
-    for (const page of journal.memory.unresolvedPages.values()) {
-      if (!isOver(page)) continue;
-      const { lastWords: _, rootCause: _cause, facts: _facts, isCorrection: _corrects, isWidening: _widens, ...kept } = page;
-      const { held, incident, subject, ...rest } = kept;
-      const end = { ...rest, ...endOf(incident, at), subject, text: `resolved: ${subject} is healthy again` };
-      if (held !== true && this.hasChannels) this.page(end);
-      else this.#drop(page, end);
-    }
-  }
-
-  /** Nobody has heard of it, or nobody is left to hear of its end. It must not come back after a power failure. */
-  #drop(page: Page, end: Page): void {
-    const { journal } = this.#options;
-    journal.note({ kind: 'page', page: end });
-    journal.note(paged(page));
-    journal.commit(paged(end));
-  }
-
-  /** Drops the undelivered pages of an incident that somebody has acknowledged. */
-  forget(incident: string): void {
-    const { journal } = this.#options;
-    for (const { key, incident: of } of [...journal.memory.pages.values()])
-      if (of === incident) journal.note({ kind: 'paged', key });
-  }
-
-  /** Starts sending, including the pages that an earlier agent did not deliver. */
-  begin(): void {
-    if (!this.#sending && !this.#ended) this.#attempt = this.#sendAll();
-  }
-
-  /** Resolves once the pages that are being sent have been tried, or the time is over. */
-  whenTried(limitMs: Millis): Promise<void> {
-    if (!this.#sending) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = this.#options.runtime.clock.after(limitMs, resolve);
-      void this.#attempt.then(() => timer.cancel()).then(resolve);
-    });
-  }
-
-  /** Says why a page has not been delivered. Returns undefined if none has failed. */
-  whyUndelivered(): string | undefined {
-    return this.#failures > 0 && this.#next(new Set()) !== undefined ? this.#refusal : undefined;
-  }
-
-  /** Returns its part of the agent's status. */
-  problems(): { readonly undeliveredPage?: string; readonly pageWarnings?: readonly string[] } {
-    const undeliveredPage = this.whyUndelivered();
-    const pageWarnings = this.#options.channels.flatMap(warningsOf);
-    return { ...(undeliveredPage !== undefined && { undeliveredPage }), ...(pageWarnings.length > 0 && { pageWarnings }) };
-  }
-
-  end(): void {
-    this.#ended = true;
-    for (const timer of [this.#timer, this.#repeatTimer, ...this.#paused.values()]) timer?.cancel();
-  }
-
-  async #sendAll(): Promise<void> {
-    const { journal, runtime } = this.#options;
-    this.#sending = true;
-    this.#timer?.cancel();
-    // Repeats take their turn here, so that none overtakes the end of its incident.
-    if (this.#isRepeatDue) await this.#repeat();
-    if (this.#ended) return;
-    const tried = new Set<string>();
-    let failed = false;
-    for (let next = this.#next(tried); next !== undefined; next = this.#next(tried)) {
-      tried.add(next.key);
-      const told = await this.#send(next);
-      if (this.#ended) return;
-      if (told) journal.note({ kind: 'paged', key: next.key });
-      else failed = true;
-    }
-    this.#sending = false;
-    this.#scheduleRepeat();
-    this.#failures = failed ? this.#failures + 1 : 0;
-    if (!failed || this.#ended) return;
-    this.#timer = runtime.clock.after(backOffMs(RETRY_MS, this.#failures - 1), () => this.begin());
-  }
-
-  /** The delivered pages of incidents and outages that are open and that nobody has acknowledged. */
-  #openPages(): readonly Page[] {
-    const { unresolvedPages, incidents } = this.#options.journal.memory;
-    return [...unresolvedPages.values()].filter((page) => {
-      const incident = incidents.get(page.incident);
-      if (incident === undefined || (isFinal(incident) && !page.outage) || incident.acknowledged !== undefined) return false;
-      return page.held !== true && this.stageOf(page) === 'sent';
-    });
-  }
-
-  #scheduleRepeat(): void {
-    const { channels, runtime } = this.#options;
-    if (!channels.some(({ needsRepeats }) => needsRepeats) || this.#openPages().length === 0) return;
-    this.#repeatTimer ??= runtime.clock.after(REPEAT_EVERY_MS, () => {
-      this.#repeatTimer = undefined;
-      this.#isRepeatDue = true;
-      this.begin();
-    });
-  }
-
-  /** A channel's first failure ends its round, because new pages wait meanwhile. */
-  async #repeat(): Promise<void> {
-    this.#isRepeatDue = false;
-    for (const channel of this.#options.channels.filter((each) => each.needsRepeats && !this.#paused.has(each))) {
-      try {
-        for (const page of this.#openPages()) if (isFor(channel, { audiences: page.audiences })) await channel.send(asSent(page));
-      } catch (error) {
-        this.#pause(channel, retryAfterOf(error));
-      }
-    }
-  }
-
-  /** Sending resumes when the pause is over, unless the back-off is longer. */
-  #pause(channel: PageChannel, forMs: Millis): void {
-    if (forMs === 0 || this.#ended) return;
-    const outlastsBackOff = forMs >= backOffMs(RETRY_MS, this.#failures);
-    const timer = this.#options.runtime.clock.after(forMs, () => {
-      this.#paused.delete(channel);
-      if (outlastsBackOff) this.begin();
-    });
-    this.#paused.set(channel, timer);
-  }
-
-  /** This also finds a page that was added while others were being sent. */
-  #next(tried: ReadonlySet<string>): Page | undefined {
-    return [...this.#options.journal.memory.pages.values()].find(({ key, held }) => !tried.has(key) && held !== true);
-  }
-
-  /** Returns true once every channel has accepted it. */
-  async #send(page: Page): Promise<boolean> {
-    let all = true;
-    const isUsuallyTold = page.outage === true || this.#options.isJob?.(page.subject) === true;
-    for (const [index, channel] of this.#options.channels.entries()) {
-      // Two channels may have the same name.
-      const mark = `${page.key} ${index}`;
-      if (this.#told.has(mark) || !isFor(channel, page) || (page.resolved && !(channel.resolved ?? isUsuallyTold))) continue;
-      const mayGo = !page.resolved || !this.#owesAlarm(page.incident, channel, index);
-      if (mayGo && (await this.#sendTo(channel, page))) this.#told.add(mark);
-      else all = false;
-    }
-    if (all) for (const index of this.#options.channels.keys()) this.#told.delete(`${page.key} ${index}`);
-    return all;
-  }
-
-  async #sendTo(channel: PageChannel, page: Page): Promise<boolean> {
-    const { onTold } = this.#options;
-    if (this.#paused.has(channel)) return false;
-    try {
-      await channel.send(asSent(page));
-      // The journal of an agent that has stopped takes no more entries.
-      if (this.#ended) return true;
-      onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);
-      for (const warning of warningsOf(channel)) onTold(page, warning);
-      return true;
-    } catch (error) {
-      if (this.#ended) return false;
-      this.#pause(channel, retryAfterOf(error));
-      const reason = error instanceof Error ? error.message : String(error);
-      this.#refusal = `${channel.name} did not accept a page: ${reason}`;
-      if (this.#failures === 0) onTold(page, `${channel.name} did not accept the page, retrying: ${reason}`);
-      return false;
-    }
-  }
-
-  /** The end must not overtake the alarm, which would then stay open at the other end. */
-  #owesAlarm(incident: string, channel: PageChannel, index: number): boolean {
-    const waiting = [...this.#options.journal.memory.pages.values()].filter(
-      (page) => page.incident === incident && !page.resolved,
-    );
-    return waiting.some((page) => isFor(channel, page) && !this.#told.has(`${page.key} ${index}`));
-  }
+  const { memory, pages, incidentChanges } = review;
+  const proposed = memory.proposals.values().map(({ alarm }) => alarm);
+  return { memory, pages, incidents: incidentChanges, alarms: [...ownAlarms(review), ...proposed, ...others.inherited] };
 }

@@ -2,7 +2,7 @@
 // agent and its successor use the same fold, so both remember the same.
 
 import { type Millis, unreachable } from '@reknit/base';
-import { type Coded, type Said, withCodeOfOldText } from '@reknit/base/codes';
+import { type Coded, withCodeOfOldText } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BaseFact } from '../../base-facts.js';
 import type { ExitStatus, PastExit } from '../../facts.js';
@@ -54,13 +54,13 @@ export interface Halt extends Coded {
   readonly isFinished?: true;
 }
 
-/** A message to a human about an incident. */
 /** What channels choose their pages by. */
 export interface PageAudience {
   readonly severity: 'critical' | 'warning';
   readonly components: readonly string[];
 }
 
+/** A message to a human about an incident. */
 export interface Page {
   /** The key identifies the incident and its turn, and is the same when a page is repeated. */
   readonly key: string;
@@ -80,8 +80,6 @@ export interface Page {
   readonly isCorrection?: true;
   /** A first line and a few labelled rows. */
   readonly text: string;
-  /** Why its supervisor needs a person, or the text of its notice. No channel gets this field. */
-  readonly reason?: Said | undefined;
   /** The host of the agent that sends it. */
   readonly host?: string;
   /** The most telling of the subject's last log lines, without secrets. */
@@ -104,9 +102,7 @@ export interface Page {
   readonly audiences?: readonly PageAudience[] | undefined;
   /** Its only news is its audience, so it goes to the channels that have not heard of the incident. */
   readonly isWidening?: true;
-  /** It is not sent while another page may cover its cause. No channel ever gets this field. */
-  readonly held?: true;
-  /** It does not end while its subject is in this state, although that counts as well. No channel gets this field either. */
+  /** It does not end while its subject is in this state, although that counts as well. No channel gets this field. */
   readonly lastsWhile?: 'finished';
 }
 
@@ -133,8 +129,8 @@ export type JournalEntry =
     }
   | { readonly kind: 'pause'; readonly at: number; readonly scope: string; readonly pause: PauseMark | null }
   | { readonly kind: 'mode'; readonly at: number; readonly scope: string; readonly mark: ModeMark | null }
-  /** A page that must be delivered at least once. `paged` follows once it was. */
-  | { readonly kind: 'page'; readonly page: Page }
+  /** A page that must be delivered at least once. `paged` follows once it was. Versions up to 0.7.0 also wrote `held` ones. */
+  | { readonly kind: 'page'; readonly page: Page & { readonly held?: true } }
   | { readonly kind: 'paged'; readonly key: string }
   /** Without `hasFinished`, a halt with `isFinished` sets it, and any other leaves it unchanged. */
   | { readonly kind: 'halt'; readonly subject: string; readonly halt: Halt | null; readonly hasFinished?: boolean }
@@ -250,6 +246,8 @@ export interface Memory {
   readonly pages: Map<string, Page>;
   /** The last page of each incident whose end has not been announced, by incident. */
   readonly unresolvedPages: Map<string, Page>;
+  /** The keys of the pages so far, oldest first. */
+  readonly pageKeys: Set<string>;
   /** The incidents by id, oldest first. */
   readonly incidents: Map<string, Incident>;
   /** The highest change of each incident that the store is known to hold. */
@@ -266,6 +264,8 @@ const DECISIONS_MAX = 200;
 const PAGES_MAX = 50;
 /** Each takes about 500 bytes. Beyond this limit the end of the oldest is not announced. */
 const UNRESOLVED_PAGES_MAX = 200;
+/** This is more than the open incidents of a host can have. A page whose key is forgotten comes once more, with the same key. */
+const PAGE_KEYS_MAX = 5000;
 /** No fault class counts more exits than this. */
 export const EXITS_MAX = 16;
 
@@ -288,6 +288,7 @@ export const emptyMemory = (): Memory => ({
   modes: new Map(),
   pages: new Map(),
   unresolvedPages: new Map(),
+  pageKeys: new Set(),
   incidents: new Map(),
   published: new Map(),
   decisions: [],
@@ -314,10 +315,11 @@ export function remember(memory: Memory, entry: JournalEntry): void {
       else memory.modes.set(entry.scope, entry.mark);
       return;
     case 'page':
-      return rememberPage(memory, entry.page);
+      // A held page was never sent. The pager finds its reason again in the incident.
+      return entry.page.held ? void memory.pageKeys.delete(entry.page.key) : rememberPage(memory, entry.page);
     case 'paged':
       memory.pages.delete(entry.key);
-      return;
+      return rememberKey(memory, entry.key);
     case 'incident':
       return rememberIncident(memory, entry.incident);
     case 'handed-over':
@@ -344,6 +346,7 @@ export function condense(memory: Memory): JournalEntry[] {
   const entries: JournalEntry[] = clock.skewMs !== 0 || Object.keys(clock.shifts).length > 0 ? [{ kind: 'clock', clock }] : [];
   for (const [scope, pause] of memory.pauses) entries.push({ kind: 'pause', at: 0, scope, pause });
   for (const [scope, mark] of memory.modes) entries.push({ kind: 'mode', at: 0, scope, mark });
+  for (const key of memory.pageKeys) if (isOfOpenIncident(memory, key)) entries.push({ kind: 'paged', key });
   for (const page of memory.unresolvedPages.values()) entries.push({ kind: 'page', page }, { kind: 'paged', key: page.key });
   for (const page of memory.pages.values()) entries.push({ kind: 'page', page });
   for (const [subject, known] of memory.subjects) entries.push(...condenseSubject(subject, known));
@@ -429,10 +432,22 @@ function withEnd(known: SubjectMemory, { process, planned, at, exit }: Extract<J
 /** If no page can be delivered for long, the oldest are dropped. `reknit incidents` still shows their content. */
 function rememberPage(memory: Memory, page: Page): void {
   memory.pages.set(page.key, page);
+  rememberKey(memory, page.key);
   if (page.resolved) memory.unresolvedPages.delete(page.incident);
   else memory.unresolvedPages.set(page.incident, page);
   for (const key of [...memory.pages.keys()].slice(0, -PAGES_MAX)) memory.pages.delete(key);
   for (const id of [...memory.unresolvedPages.keys()].slice(0, -UNRESOLVED_PAGES_MAX)) memory.unresolvedPages.delete(id);
+}
+
+function rememberKey({ pageKeys }: Memory, key: string): void {
+  pageKeys.add(key);
+  if (pageKeys.size > PAGE_KEYS_MAX) pageKeys.delete(pageKeys.values().next().value!);
+}
+
+function isOfOpenIncident({ incidents, unresolvedPages }: Memory, key: string): boolean {
+  const id = key.slice(0, key.lastIndexOf('/'));
+  const incident = incidents.get(id);
+  return unresolvedPages.has(id) || (incident !== undefined && !isFinal(incident));
 }
 
 function forgetMarksOfAgent(memory: Memory): void {

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { components, failing } from '../../engine/test/support/components.js';
 import { fleet, hostsOf } from '../../engine/test/support/fleet.js';
 import { MemoryDisk } from '../../engine/test/support/memory-disk.js';
-import { Pager } from '../src/pages/pager.js';
+import { PageDelivery } from '../src/pages/delivery.js';
 
 interface Post extends PageChannel {
   readonly got: HumanPage[];
@@ -170,47 +170,17 @@ describe('the end of a paged incident', () => {
   });
 });
 
-it('a held page outlasts a power failure, but does not come back once its incident is over', () => {
-  const [disk, channel] = [new MemoryDisk(), post('a')];
-  const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), disk };
-  const afterPowerFailure = (): Pager => {
-    for (const file of disk.files.values()) file.bytes = file.synced.slice();
-    const pager = new Pager({ runtime, journal: Journal.open(runtime, '/agent'), channels: [channel], onTold: () => undefined });
-    pager.begin();
-    return pager;
-  };
-  const page = { key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down', held: true } as const;
-  afterPowerFailure().page(page);
-  const pager = afterPowerFailure();
-  expect(pager.held()).toEqual([page]);
-  pager.resolve(2, () => true);
-  expect([afterPowerFailure().held(), channel.got]).toEqual([[], []]);
-});
-
-it('a page that is taken after the end of its pager is noted nowhere', async () => {
+it('a page that is taken after the end of its agent is noted nowhere', async () => {
   const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), disk: new MemoryDisk() };
   const [channel, told] = [post('a'), [] as string[]];
-  const pager = new Pager({
+  const delivery = new PageDelivery({
     runtime,
     journal: Journal.open(runtime, '/agent'),
     channels: [channel],
     onTold: (_, text) => told.push(text),
   });
-  pager.page({ key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down' });
-  pager.end();
-  await pager.whenTried(1000);
+  delivery.send({ key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down' });
+  delivery.end();
+  await delivery.whenTried(1000);
   expect([channel.got.length, told]).toEqual([1, []]);
-});
-
-it('all pages of an incident and its end have the alert code of the first one that was sent', async () => {
-  const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), disk: new MemoryDisk() };
-  const channel = Object.assign(post('a'), { resolved: true });
-  const pager = new Pager({ runtime, journal: Journal.open(runtime, '/agent'), channels: [channel], onTold: () => undefined });
-  const page = { key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down', code: 'incident.crash-loop' };
-  pager.page({ ...page, held: true });
-  pager.release(page, { rootCause: { code: 'cause.disk-full' } });
-  pager.page({ ...page, key: 'n2-x/2', code: 'page.approval' });
-  pager.resolve(2, () => true);
-  await pager.whenTried(1000);
-  expect(channel.got.map(({ alertCode }) => alertCode)).toEqual(Array(3).fill('cause.disk-full'));
 });

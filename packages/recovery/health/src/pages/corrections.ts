@@ -1,0 +1,153 @@
+// A page does not wait for its cause. What is found later, or makes the page wrong, follows under the same incident.
+import type { Millis } from '@reknit/base';
+import { isSpecific } from '@reknit/diagnosis';
+import type { HumanPage as Page, RootCause } from '@reknit/model';
+import { type Incident, isAboutCondition, isFinal } from '@reknit/model';
+import { type Account, accountAlong, accountOf, isRefuted } from '../account.js';
+import type { HealthCondition } from '../conditions/condition.js';
+import type { Alarm } from '../conditions/evidence.js';
+import { audienceOfConditions, isMeantFor, untoldUnder, withAudience } from './audience.js';
+import type { Doubt } from './contract.js';
+import { isLasting } from './paging.js';
+import type { Draft, Review } from './review.js';
+
+/** Findings waver around a restart, and a caller needs a moment to notice that its callee is back. */
+const STEADY_MS: Millis = 20_000;
+
+interface OpenPage {
+  readonly page: Page;
+  readonly incident: Incident;
+  /** The condition that the page is about. */
+  readonly lead: HealthCondition;
+}
+
+interface FurtherPage extends Omit<Draft, 'key' | 'incident' | 'subject'> {
+  /** Each turn is sent once, so causes that alternate do not page for ever. */
+  readonly turn: string;
+  readonly effects?: readonly HealthCondition[];
+}
+
+/** @param own the alarms of this host's open pages */
+export function correctPages(review: Review, own: readonly Alarm[]): void {
+  const doubts = new Map<string, Doubt>();
+  for (const open of openPagesOf(review)) doubts.set(open.page.key, correctAccount(review, open));
+  review.memory.doubts = doubts;
+  review.memory.keptTold = new Map(openPagesOf(review).map((open) => [open.page.incident, tellKeptCopies(review, open)]));
+  for (const open of openPagesOf(review)) {
+    const alarm = own.find(({ incident }) => incident === open.page.incident);
+    if (alarm !== undefined) widenAudience(review, open, alarm);
+  }
+}
+
+const openPagesOf = (review: Review): readonly OpenPage[] =>
+  [...review.openPages.values()].flatMap((page) => {
+    const [incident, lead] = [review.input.incidents.get(page.incident), review.condition(page.conditions?.[0])];
+    return incident === undefined || lead === undefined ? [] : { page, incident, lead };
+  });
+
+/** Returns false if that turn has been sent before. */
+function follow(review: Review, { page, incident, lead }: OpenPage, { turn, effects = [], ...fields }: FurtherPage): boolean {
+  const { id, subject, diagnosis } = incident;
+  const key = `${id}/${turn}`;
+  if (review.isUsed(key)) return false;
+  const { conditions, outage, next } = page;
+  const { lastWords } = review.input.subjects.findingsOf(incident);
+  review.page(
+    { key, incident: id, subject, code: lead.code, verdict: diagnosis?.verdict, lastWords, conditions, outage, next, ...fields },
+    { kind: 'problem', effects },
+  );
+  return true;
+}
+
+/** Sends a better cause at once, and a correction when the page has been wrong for a while. */
+function correctAccount(review: Review, open: OpenPage): Doubt {
+  const { page, incident, lead } = open;
+  const { now, conditions } = review.input;
+  const before = review.before.doubts.get(page.key);
+  const wasRelieved = before?.wasRelieved === true || lead.state === 'ok';
+  // An outage has a page of its own if it lasts, and a milder page must not announce it.
+  const isOutdated = page.outage ? !lead.outage : lead.outage || isFinal(incident);
+  if (isOutdated || lead.expected) return { wasRelieved, wrongSince: new Map() };
+  const present = accountAlong(lead, conditions);
+  const corrections = correctionsOf(review, open, present);
+  const wrongSince = new Map(corrections.map(({ about }) => [about, before?.wrongSince.get(about) ?? now]));
+  const due = corrections
+    .filter(({ about }) => (wasRelieved && about === 'cause') || now - wrongSince.get(about)! >= STEADY_MS)
+    .map(({ turn }): FurtherPage => ({ ...present, turn, isCorrection: true }));
+  for (const further of [...betterCauseOf(open, present, conditions), ...due]) {
+    const { rootCause } = further;
+    if (rootCause && isAboutCondition(incident) && !isFinal(incident) && isBetterCause(rootCause, incident.rootCause))
+      review.incidentChanges.push({ kind: 'root-cause', id: incident.id, rootCause });
+    if (incident.acknowledged === undefined && follow(review, open, further)) break;
+  }
+  return { wasRelieved, wrongSince };
+}
+
+function betterCauseOf({ page, incident }: OpenPage, present: Account, all: readonly HealthCondition[]): readonly FurtherPage[] {
+  // The record keeps its best cause, which may be the very one that a correction has replaced.
+  const isRecordCurrent = !isAboutCondition(incident) && !isFinal(incident) && !page.isCorrection;
+  const { rootCause } = isRecordCurrent ? accountOf(incident, all) : present;
+  if (rootCause === undefined || !isBetterCause(rootCause, page.rootCause)) return [];
+  return [{ ...present, rootCause, turn: `${rootCause.confidence}-${rootCause.change === undefined ? 'cause' : 'change'}` }];
+}
+
+function isBetterCause(cause: RootCause, told: RootCause | undefined): boolean {
+  if (told === undefined || (cause.change !== undefined && told.change === undefined)) return true;
+  if (told.name === cause.name) return false;
+  // The page stands for the whole chain, so it must name what is found there.
+  if (cause.chain !== undefined && (cause.chain.at(-1)?.component !== told.chain?.at(-1)?.component || isSpecific(cause)))
+    return true;
+  return told.chain === undefined && told.confidence === 'likely' && cause.confidence === 'confirmed';
+}
+
+interface Correction {
+  readonly about: 'cause';
+  readonly turn: string;
+}
+
+/** Returns the ways in which the page is wrong at this moment. */
+function correctionsOf(review: Review, { page, lead }: OpenPage, present: Account): readonly Correction[] {
+  // While other instances serve, the condition's cause may be that of another instance than the paged one.
+  if (!lead.outage || !hasCauseChanged(page.rootCause, present.rootCause, review.input.conditions)) return [];
+  return [{ about: 'cause', turn: `corrected-${present.rootCause?.name ?? 'unknown'}` }];
+}
+
+/** The callee that the page calls down serves, or the failure has another known cause by now. A mere error refutes nothing. */
+const hasCauseChanged = (told: RootCause | undefined, present: RootCause | undefined, all: readonly HealthCondition[]): boolean =>
+  told !== undefined &&
+  (isRefuted(told, all) || (present?.name !== told.name && (present?.confidence === 'confirmed' || isSpecific(present))));
+
+/**
+ * An open page covers all that is wrong with a database, but a copy that is kept later needs a decision of its own, even if the
+ * incident was acknowledged. Returns the copies that have been named.
+ */
+function tellKeptCopies(review: Review, open: OpenPage): readonly string[] {
+  const { page, lead } = open;
+  // An instance that has waited for its volume may find a copy to keep on it.
+  const kept = (lead.roles ?? []).flatMap(({ isKept, subject, role }) =>
+    isKept && (role === 'replica' || role === 'stopped') ? `${subject}-${role}` : [],
+  );
+  const told = review.before.keptTold.get(page.incident) ?? (page.next === lead.next ? kept : []);
+  if (lead.state !== 'degraded' || page.outage || kept.every((each) => told.includes(each))) return told;
+  follow(review, open, { turn: `kept-${kept.join()}`, next: lead.next ?? page.next });
+  return [...told, ...kept];
+}
+
+/** What an open page covers gets no page of its own, so the channels that have asked only for that must hear of this page. */
+function widenAudience(review: Review, open: OpenPage, alarm: Alarm): void {
+  const { page, incident, lead } = open;
+  const { now, conditions, channels } = review.input;
+  if (page.audiences === undefined || incident.acknowledged !== undefined) return;
+  const lasting = conditions.filter((each) => isLasting(each, review.memory.episodes, now));
+  const covered = untoldUnder(alarm, lasting, { open: review.memory.open, conditions });
+  const audiences = withAudience(page.audiences, audienceOfConditions(covered));
+  if (audiences === page.audiences || !channels.some((each) => isMeantFor({ audiences, isWidening: true }, each))) return;
+  const effects = covered.filter((each) => each !== lead && each.causedBy !== undefined);
+  follow(review, open, {
+    turn: `widened-${audiences.length}`,
+    ...accountAlong(lead, conditions),
+    effects,
+    audiences,
+    isWidening: true,
+  });
+}
