@@ -104,7 +104,7 @@ test('a start does not take an instance that hangs in its own start for running'
   expect(history.steps.filter(({ step }) => step.kind === 'start').map(({ succeeded }) => succeeded)).toEqual([false, true]);
 });
 
-test('the held page of an instance is dropped when that is scaled away', async () => {
+test('an instance whose failure another page has covered is not paged once it is scaled away', async () => {
   const steps: Plan['steps'] = [
     { step: { kind: 'break-program', component: 'web', hosts: HOSTS, how: 'crash', only: ['web-2', 'web-3'] }, holdMs: 12_000 },
     { step: { kind: 'scale-to-zero', component: 'web' }, holdMs: 3000 },

@@ -137,7 +137,9 @@ describe('a singleton that a new agent adopts while its host is cut off', () => 
 
   it('is escalated if it hangs in the kernel, and its successor is left alone', async () => {
     const { log } = await adopted(after(0, fault('unkillable')), after(9500, 'sigstop'));
-    expect(log.filter((line) => line.includes('escalated to a human'))).toEqual([expect.stringMatching(/^\d+ a .*stuck in the kernel/)]);
+    expect(log.filter((line) => line.includes('escalated to a human'))).toEqual([
+      expect.stringMatching(/^\d+ a .*stuck in the kernel/),
+    ]);
     expect(log.filter((line) => line.includes('b driver'))).toHaveLength(1);
   });
 });

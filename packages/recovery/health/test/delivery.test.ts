@@ -109,6 +109,16 @@ describe('a page', () => {
     expect(a.got.map(({ subject }) => subject)).toEqual(['n2']);
   });
 
+  it('is not sent again by later agents while its incident waits for a person', async () => {
+    const a = post('a');
+    let { world, agent } = await escalated([a]);
+    for (const _restart of [1, 2]) {
+      agent = agent.restart();
+      await world.clock.advance(5000);
+    }
+    expect(a.got).toHaveLength(1);
+  });
+
   it('is not sent any more once somebody has acknowledged the incident', async () => {
     const a = post('a');
     a.broken = true;

@@ -1,7 +1,7 @@
 // A page does not wait for its cause. What is found later, or makes the page wrong, follows under the same incident.
 import type { Millis } from '@reknit/base';
-import { isSpecific } from '@reknit/diagnosis';
-import type { HumanPage as Page, RootCause } from '@reknit/model';
+import { isSpecific, templateOf } from '@reknit/diagnosis';
+import type { BaseFact, HumanPage as Page, RootCause } from '@reknit/model';
 import { type Incident, isAboutCondition, isFinal } from '@reknit/model';
 import { type Account, accountAlong, accountOf, isRefuted } from '../account.js';
 import type { HealthCondition } from '../conditions/condition.js';
@@ -10,9 +10,12 @@ import { audienceOfConditions, isMeantFor, untoldUnder, withAudience } from './a
 import type { Doubt } from './contract.js';
 import { isLasting } from './paging.js';
 import type { Draft, Review } from './review.js';
+import { CEASED_MS, quotedErrors } from './wording/facts.js';
 
 /** Findings waver around a restart, and a caller needs a moment to notice that its callee is back. */
 const STEADY_MS: Millis = 20_000;
+/** A program that fails with ever new errors must not page for ever. */
+const ERROR_TURNS = ['corrected-error-1', 'corrected-error-2', 'corrected-error-3'];
 
 interface OpenPage {
   readonly page: Page;
@@ -66,7 +69,7 @@ function correctAccount(review: Review, open: OpenPage): Doubt {
   const before = review.before.doubts.get(page.key);
   const wasRelieved = before?.wasRelieved === true || lead.state === 'ok';
   // An outage has a page of its own if it lasts, and a milder page must not announce it.
-  const isOutdated = page.outage ? !lead.outage : lead.outage || isFinal(incident);
+  const isOutdated = page.outage ? !lead.outage && !failsWhileUp(lead) : lead.outage || isFinal(incident);
   if (isOutdated || lead.expected) return { wasRelieved, wrongSince: new Map() };
   const present = accountAlong(lead, conditions);
   const corrections = correctionsOf(review, open, present);
@@ -101,15 +104,41 @@ function isBetterCause(cause: RootCause, told: RootCause | undefined): boolean {
 }
 
 interface Correction {
-  readonly about: 'cause';
+  readonly about: 'cause' | 'state' | 'error';
   readonly turn: string;
 }
 
 /** Returns the ways in which the page is wrong at this moment. */
 function correctionsOf(review: Review, { page, lead }: OpenPage, present: Account): readonly Correction[] {
-  // While other instances serve, the condition's cause may be that of another instance than the paged one.
-  if (!lead.outage || !hasCauseChanged(page.rootCause, present.rootCause, review.input.conditions)) return [];
-  return [{ about: 'cause', turn: `corrected-${present.rootCause?.name ?? 'unknown'}` }];
+  const { conditions, wall } = review.input;
+  // While other instances serve, the condition's account may be that of another instance than the paged one.
+  if (!lead.outage && !failsWhileUp(lead)) return [];
+  const corrections: Correction[] = [];
+  if (hasCauseChanged(page.rootCause, present.rootCause, conditions))
+    corrections.push({ about: 'cause', turn: `corrected-${present.rootCause?.name ?? 'unknown'}` });
+  const isToldByOther = review.memory.open.some(({ conditions: [id], isOutage }) => id === lead.id && !isOutage);
+  if (page.outage && !lead.outage && page.code !== lead.code && !isToldByOther)
+    corrections.push({ about: 'state', turn: 'corrected-state' });
+  const turn = ERROR_TURNS.find((each) => !review.isUsed(`${page.incident}/${each}`));
+  if (turn !== undefined && hasErrorChanged(page, present, wall)) corrections.push({ about: 'error', turn });
+  return corrections;
+}
+
+/** Its processes run, but it takes no writes, or is much worse since a change. */
+const failsWhileUp = ({ refusesWrites, failsClients, notices = [] }: HealthCondition): boolean =>
+  refusesWrites === true || (failsClients === true && notices.some(({ kind, isWeak }) => kind === 'regression' && !isWeak));
+
+/** The first error that the page quotes has ceased, and one lasts that the page does not quote. */
+function hasErrorChanged(page: Page, present: Account, wall: number): boolean {
+  const isSame = (one: BaseFact, other: BaseFact): boolean =>
+    templateOf(one.quote?.[0] ?? '') === templateOf(other.quote?.[0] ?? '');
+  const told = quotedErrors(page, page.at);
+  const [first] = told;
+  const lasting = quotedErrors(present, wall).find(
+    (each) => each.kind === 'error' && !each.isCalm && wall - each.at < STEADY_MS && !told.some((known) => isSame(known, each)),
+  );
+  if (first === undefined || lasting === undefined) return false;
+  return !present.facts?.some((each) => isSame(each, first) && !each.isCalm && lasting.at - each.at <= CEASED_MS);
 }
 
 /** The callee that the page calls down serves, or the failure has another known cause by now. A mere error refutes nothing. */

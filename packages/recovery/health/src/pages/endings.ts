@@ -9,8 +9,9 @@ import { BACKUP_SUBJECT, type Incident, isAboutCondition, isClosed, isFinal } fr
 import { hasTriedRestart, isOutside } from '@reknit/repair';
 import { BACKUP_ID, type HealthCondition } from '../conditions/condition.js';
 import { type Alarm, isReporting, type SubjectReport } from '../conditions/evidence.js';
+import { isServing, stateIn } from '../conditions/subject-state.js';
 import { scopeFields } from './own-alarms.js';
-import { isCleared, SETTLED_MS } from './paging.js';
+import { isCleared, isUrgent, SETTLED_MS } from './paging.js';
 import { describeEnd } from './problem-text.js';
 import type { Review } from './review.js';
 
@@ -37,8 +38,8 @@ export function endPagesOfFinishedIncidents(review: Review): void {
 }
 
 /** A member that is stopped or starting shows no alarm, although it may have one. */
-const isWritable = ({ activity, refusesWrites, fullKeyspaces }: SubjectReport): boolean =>
-  (activity === 'serving' || activity === 'impaired') && refusesWrites !== true && fullKeyspaces === undefined;
+const isWritable = (member: SubjectReport): boolean =>
+  isServing(member) && member.refusesWrites !== true && member.fullKeyspaces === undefined;
 
 /** Another incident, such as an operator's restart, may have superseded the paged one. Then the later one has to end well. */
 function isIncidentOver({ input: { incidents, subjects } }: Review, { incident, subject, lastsWhile }: Page): boolean {
@@ -56,11 +57,14 @@ function isStillFailing(review: Review, page: Page): boolean {
   // One problem of the backup may end as another begins.
   if (page.subject === BACKUP_SUBJECT) return (review.condition(BACKUP_ID)?.state ?? 'ok') !== 'ok';
   const lead = review.condition(page.conditions?.[0]);
-  if (lead?.roles === undefined) return false;
-  // An instance of a database may be back before any primary takes writes, and a promoted one may hang.
-  const primary = lead.roles.find(({ role }) => role === 'primary')?.subject;
-  const isFailing = ({ subject, activity }: SubjectReport): boolean => subject === primary && activity === 'failing';
-  return lead.outage === true || review.input.hosts.some((host) => isReporting(host) && host.report.subjects.some(isFailing));
+  if (lead === undefined) return false;
+  // An instance may be back before clients are served. Those that still fail get a page of their own if this one is a warning.
+  const isCritical = page.outage === true || page.audiences?.at(-1)?.severity === 'critical';
+  if (lead.outage === true || (isCritical && isUrgent(lead))) return true;
+  // A primary that has just been promoted may hang.
+  const primary = lead.roles?.find(({ role }) => role === 'primary')?.subject;
+  const isFailing = (report: SubjectReport): boolean => report.subject === primary && stateIn(report) === 'down';
+  return review.input.hosts.some((host) => isReporting(host) && host.report.subjects.some(isFailing));
 }
 
 export function noteCleared({ before, memory, input, otherHosts }: Review, alarms: readonly Alarm[]): void {

@@ -198,5 +198,6 @@ export function isCleared(alarm: Alarm, conditions: readonly HealthCondition[], 
   if (lead === undefined) return isComplete;
   // A relapse continues the page. One about an outage or a plan must not go on for long once that is over.
   if (lead.unsteady === 'now' || (lead.unsteady === 'lately' && !alarm.isOutage && alarm.subject === lead.id)) return false;
-  return alarm.isOutage ? lead.state === 'ok' || lead.state === 'degraded' : lead.state === 'ok';
+  // An outage is over once clients are served, even if something is still missing.
+  return lead.state === 'ok' || (alarm.isOutage && lead.state === 'degraded' && !isUrgent(lead));
 }

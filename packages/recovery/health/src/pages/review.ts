@@ -108,7 +108,15 @@ export class Review {
             .values()
             .find((each) => lead !== undefined && !isFinal(each) && subjects.componentOf(each.subject) === lead.name);
     const since = background.since ?? (record && onWallClock(record).moments.onset);
-    const content = { ...page, ...background, since, lead, effects, incident, conditions: conditions.length > 0 ? conditions : undefined };
+    const content = {
+      ...page,
+      ...background,
+      since,
+      lead,
+      effects,
+      incident,
+      conditions: conditions.length > 0 ? conditions : undefined,
+    };
     return { ...page, text: wordPage(content) };
   }
 }

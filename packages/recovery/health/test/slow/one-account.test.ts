@@ -80,6 +80,35 @@ it('corrects a page once for each other cause that lasts', async () => {
   expect(pages.map(({ rootCause }) => rootCause?.name)).toEqual([FILE.name, DISK.name, FILE.name]);
 });
 
+describe('a page that quotes an error', () => {
+  const logged = (message: string) => ({ ...LOGGED, quote: [message] });
+
+  it('is corrected once that error has ceased and another lasts', async () => {
+    const { fail, seen, pass, pages } = await observedSite();
+    seen.set('n1', [logged('CatalogueError: come back in a moment')]);
+    fail('n1');
+    await pass(20);
+    seen.set('n1', [logged('TaxRateError: no rate for this year')]);
+    await pass(90);
+    expect(pages).toMatchObject([
+      { text: expect.stringContaining('CatalogueError') },
+      { isCorrection: true, incident: pages[0]!.incident },
+    ]);
+    expect(pages[1]!.text).toContain('TaxRateError');
+    expect(pages[1]!.text).not.toContain('CatalogueError');
+  });
+
+  it('is left alone while that error goes on beside another', async () => {
+    const { fail, seen, pass, pages } = await observedSite();
+    seen.set('n1', [LOGGED]);
+    fail('n1');
+    await pass(20);
+    seen.set('n1', [logged('TaxRateError: no rate for this year'), LOGGED]);
+    await pass(90);
+    expect(pages).toHaveLength(1);
+  });
+});
+
 it('follows a page with the change that is found behind its cause', async () => {
   const { fail, pass, pages } = await observedSite();
   for (const cause of [FILE, { ...FILE, change: { kind: 'deploy', component: 'n1' } }]) {

@@ -249,7 +249,6 @@ describe('a service', () => {
     for (const subject of world.subjects) ill.add(subject);
     await within(600_000);
     expect(pages).toMatchObject([{ verdict: 'unhealthy', conditions: ['component/web'], outage: true }]);
-    expect(pages[0]).not.toHaveProperty('held');
   });
 
   it('still has the page of an instance that stays broken when the outage is over', async () => {
@@ -262,7 +261,7 @@ describe('a service', () => {
     expect(pages.at(-1)).toMatchObject({ subject: 'n3', verdict: 'unhealthy' });
   });
 
-  it('keeps a held page back during a maintenance, and sends it afterwards', async () => {
+  it('pages an instance that stays broken only after its maintenance', async () => {
     const { world, agents, ill, within } = await linkedFleet({ ladder: WAIT_LONG });
     for (const subject of world.subjects) ill.add(subject);
     await within(120_000);
@@ -298,7 +297,7 @@ describe('a service', () => {
     expect(pages).toMatchObject([{ outage: true }]);
   });
 
-  it('loses the held page of an instance that has moved away and serves', async () => {
+  it('does not page an instance that has moved away and serves', async () => {
     const { world, agents, ill, within, pages } = await linkedFleet({ ladder: WAIT_LONG });
     for (const subject of world.subjects) ill.add(subject);
     await within(120_000);

@@ -9,7 +9,7 @@ import { shortTextOf } from './clauses.js';
 import { clipped, fitting, QUOTE_MAX, ROW_MAX } from './layout.js';
 
 /** Most programs retry within this time, so an error that is this much older than the newest one has ceased. */
-const CEASED_MS: Millis = 15_000;
+export const CEASED_MS: Millis = 15_000;
 const ERRORS_MAX = 2;
 const FRAMES_CHARACTERS_MAX = 70;
 /** A caller repeats an error if it has this share of its words. */
