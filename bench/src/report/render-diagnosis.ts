@@ -11,15 +11,17 @@ export const renderDiagnosis = ({ samples }: DiagnosisResult): string =>
       'falsely confirmed',
       'misleading',
       'less than the log',
+      'restarts in front',
       'faults and decoys missed',
     ],
-    samples.map(({ place, faults, decoys, falselyConfirmed, misleading, tellingLess, missed }) => [
+    samples.map(({ place, faults, decoys, falselyConfirmed, misleading, tellingLess, restartsInFront, missed }) => [
       place,
       faults.join(' of '),
       decoys.join(' of '),
       `${falselyConfirmed}`,
       `${misleading ?? 'not counted'}`,
       `${tellingLess ?? 'not counted'}`,
+      `${restartsInFront ?? 'not counted'}`,
       missed.join(', '),
     ]),
   );

@@ -280,6 +280,8 @@ export interface Score extends Readonly<Record<'faults' | 'decoys', readonly [ri
   /** Older results lack these. The second counts the pages that lack a new error of the log's end, or a change. */
   readonly misleading?: number;
   readonly tellingLess?: number;
+  /** The restarts of sound programs in front of the root. Only the scenarios with several services have it. */
+  readonly restartsInFront?: number;
   readonly missed: readonly string[];
 }
 

@@ -10,8 +10,9 @@ import { promisify } from 'node:util';
 import type { CauseFacts } from '@reknit/diagnosis/causes';
 import { deriveConditions, type HealthCondition } from '@reknit/health';
 import { connectAgent } from '@reknit/host/agent';
-import type { HumanPage, RootCause } from '@reknit/model';
+import type { HumanPage, Incident, RootCause } from '@reknit/model';
 import { type Baseline, newErrorsIn, readLogs } from '../base-check.js';
+import { servicesInFront } from './in-front.js';
 import type { Recorded } from './replay.js';
 import { HOSTS, type Host, type Scenario } from './scenario.js';
 import { symptomOf } from './score.js';
@@ -23,6 +24,8 @@ export interface Outcome {
   readonly pages: readonly HumanPage[];
   readonly recorded: readonly Recorded[];
   readonly baseline: Baseline;
+  /** The sound instances in front of the root that Reknit has restarted, once for each step of a repair that has ended one. */
+  readonly restartedInFront: readonly string[];
 }
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -32,6 +35,7 @@ const WATCH_MS = 50_000;
 const POLL_MS = 2000;
 const LOOK_EVERY_MS = 1000;
 const USUAL_LINES = 1000;
+const ENDING: readonly string[] = ['fence', 'stop', 'restart', 'relocate'];
 
 const NETWORK = `mount -t tmpfs tmpfs /run
 ip link add fleet type bridge; ip address add 10.77.0.254/24 dev fleet; ip link set fleet up
@@ -125,6 +129,7 @@ export async function runFleet(
   await sleep(HEALTHY_MS);
   for (const file of ['pages', ...Object.keys(HOSTS).map((host) => `facts-${host}`)]) writeFileSync(`${file}.jsonl`, '');
   const usual = scenarios.map((scenario) => endsOf(scenario).map((component) => readLogs(directory, component, USUAL_LINES)));
+  const injectedAt = Date.now();
   await Promise.all(sites.map((site) => site.shell(site.scenario.inject)));
   const looks: Look[] = [];
   // On a busy machine one run of the command can take longer than the whole limit, so this asks the agent as it does.
@@ -134,11 +139,32 @@ export async function runFleet(
     looks.push({ conditions: deriveConditions(evidence!), at: Date.now() });
   }
   agent.close();
+  const incidents = (await Promise.all(hostsOf(sites).map((host) => incidentsOn(join(directory, `host-${host}`))))).flat();
   writeFileSync('why.txt', (await reknit('a', 'why')).stdout);
   return scenarios.map((scenario, at) => {
     const errors = endsOf(scenario).map((component, end) => newErrorsIn(readLogs(directory, component), usual[at]![end]!));
-    return { ...outcomeOf(scenario, looks), baseline: { errors, hasChange: scenario.change !== undefined } };
+    return {
+      ...outcomeOf(scenario, looks),
+      baseline: { errors, hasChange: scenario.change !== undefined },
+      restartedInFront: restartsInFront(scenario, incidents, injectedAt),
+    };
   });
+}
+
+/** A lost host has none. */
+async function incidentsOn(data: string): Promise<readonly Incident[]> {
+  const agent = await connectAgent(data).catch(() => undefined);
+  return (await agent?.incidents().finally(() => agent.close())) ?? [];
+}
+
+/** An ordered restart, and the start after an exit, end no living process by Reknit's choice. */
+function restartsInFront(scenario: Scenario, incidents: readonly Incident[], since: number): readonly string[] {
+  const components = servicesInFront(scenario).map((service) => `${scenario.name}-${service}`);
+  return incidents
+    .filter(({ subject, request }) => request === undefined && components.includes(subject.replace(/-\d+$/, '')))
+    .flatMap(({ subject, runs }) =>
+      runs.flatMap(({ action, process, startedAt }) => (ENDING.includes(action) && process && startedAt >= since ? subject : [])),
+    );
 }
 
 /** A person would read the logs of the failing program and of the root. */
@@ -156,7 +182,7 @@ interface Look {
   readonly conditions: readonly HealthCondition[];
 }
 
-function outcomeOf({ name, services }: Scenario, looks: readonly Look[]): Omit<Outcome, 'baseline'> {
+function outcomeOf({ name, services }: Scenario, looks: readonly Look[]): Omit<Outcome, 'baseline' | 'restartedInFront'> {
   const ids = Object.keys(services).map((service) => `component/${name}-${service}`);
   const unwell = looks.flatMap(({ at, conditions }) =>
     conditions.filter(({ id, state }) => id === ids[0] && state !== 'ok').map(({ rootCause }) => ({ at, rootCause })),

@@ -60,7 +60,7 @@ export async function replayAccount(recording: readonly Recorded[], late: readon
     return testimony;
   };
   const agoMs = origin.signs.troubleMs ?? 0;
-  const rootCause = (await traceFailure(origin, agoMs, { places, ask })) ?? origin.cause;
+  const rootCause = (await traceFailure(origin, agoMs, { places, ask })).cause ?? origin.cause;
   const others = factsOfOthers(heard, rootCause?.chain?.at(-1)?.subject, recording[0]!.facts.at - agoMs);
   return { rootCause, facts: joinFacts(origin.facts, others) };
 }

@@ -28,7 +28,7 @@ function show({ summary, chain = [], evidence, nextStep }: RootCause): void {
 
 function judge(
   scenario: Scenario,
-  { answers, pages, baseline }: Outcome,
+  { answers, pages, baseline, restartedInFront }: Outcome,
   options: ScoringOptions,
 ): Verdict & { readonly harms: boolean } {
   const cause = answers.findLast(({ afterMs, cause }) => afterMs <= ANSWER_WITHIN_MS && cause !== undefined)?.cause;
@@ -53,6 +53,7 @@ function judge(
     wrong && `FALSELY CONFIRMED: ${wrong.summary}`,
     misleading && `MISLEADING: ${misleading.summary}`,
     omissions.length > 0 && `THE PAGE LACKS ${omissions.join(' and ')}`,
+    restartedInFront.length > 0 && `RESTARTED IN FRONT: ${restartedInFront.join(', ')}`,
     harmful && `HARMFUL: ${harmful.nextStep}`,
   ];
   console.log(scenario.name.padEnd(20), words.filter(Boolean).join('  '));
@@ -64,6 +65,7 @@ function judge(
     isFalse: wrong !== undefined,
     misleads: (misleading ?? wrong ?? harmful) !== undefined,
     omissions,
+    restartedInFront,
     harms: harmful !== undefined,
   };
 }

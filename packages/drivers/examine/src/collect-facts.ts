@@ -33,6 +33,7 @@ import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descr
 import { type Disk, isOn } from './disk-trends.js';
 import { collectChanges, collectDisks, collectPaths, type FileScope, hasNewSettings, isForOtherProcessor } from './file-facts.js';
 import { findFullMounts, namesMount } from './full-mounts.js';
+import { listenersAmong } from './habits.js';
 import { collectHost } from './host-facts.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
 import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
@@ -121,6 +122,7 @@ export class FactCollection {
     if (this.#request.exit !== undefined) await sleep(AFTER_EXIT_MS);
     const [mounts, descriptors] = [mountsOf(view), descriptorsOf(this.#pids)];
     recorder.habits.noteProcesses(this.#pids, descriptors);
+    if (recorder.habits.kind === 'proxy') this.#add({ isProxy: true });
     recorder.followLogs(view, view.owned === undefined ? mounts : readMounts());
     this.#noteProbe();
     const process = this.#step(
@@ -392,7 +394,16 @@ export class FactCollection {
     if (read === undefined) this.#add({ isPartial: true });
     else recorder.habits.configured = [...new Set([...declared, ...addressesInFiles(files.values())])];
     const isLoopbackOnly = listening.length > 0 && listening.every(({ local }) => local.startsWith('127.'));
-    const traffic = { machine: machineId(), listens, isLoopbackOnly, declared: recorder.habits.configured, resolved: {} };
+    const isAsked = this.#request.caller !== undefined && descriptors.length > 0;
+    const listensNow = isAsked ? listenersAmong(listening, descriptors, network) : undefined;
+    const traffic = {
+      machine: machineId(),
+      listens,
+      listensNow,
+      isLoopbackOnly,
+      declared: recorder.habits.configured,
+      resolved: {},
+    };
     this.#add({ traffic, settings: read && settingsOf(managed, files) });
     const components = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));
     const calls = {

@@ -162,8 +162,11 @@ export class Examiner {
     const { managed, owned } = this.#viewOf(subject);
     const { port, env } = managed.instance;
     const calls = [...habits.peers, ...habits.configured, ...declaredAddresses(managed, Object.entries(env))];
-    if (owned?.network !== undefined) return containerTraffic(owned.network, habits.listens, calls, () => this.#neighbours());
+    const holdsData = habits.kind === 'database';
+    if (owned?.network !== undefined)
+      return { ...containerTraffic(owned.network, habits.listens, calls, () => this.#neighbours()), holdsData };
     return {
+      holdsData,
       // One that has never been well is known by its declared port.
       listens: habits.listens.length > 0 || port === undefined ? habits.listens : reachedAt(`0.0.0.0:${port}`),
       calls: calls.map((address) => onMachine(address, machineId())),

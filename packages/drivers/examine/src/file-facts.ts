@@ -313,7 +313,7 @@ export async function collectChanges(
 }
 
 /** A file that was moved into place keeps its old modification time, so the time of the inode's last change counts. */
-export async function hasNewSettings({ startedAt, readyAt }: Run, scope: FileScope): Promise<boolean> {
+export async function hasNewSettings({ startedAt, readyAt, well }: Run, scope: FileScope): Promise<boolean> {
   const { managed } = scope.view;
   const { cwd, envFiles = [] } = managed.instance;
   const named = [...declaredPaths(managed), join(cwd, '.env')].filter(
@@ -325,7 +325,9 @@ export async function hasNewSettings({ startedAt, readyAt }: Run, scope: FileSco
     files.filter((_, at) => found[at]?.isFile() && found[at].ctimeMs - scope.skewMs > since);
   const changed = changedAfter(startedAt);
   if (readyAt !== undefined) scope.habits.generated = changed.filter((path) => !changedAfter(readyAt).includes(path));
-  return changed.some((path) => !scope.habits.generated.includes(path));
+  // A proxy is reloaded and not restarted, so settings with which it has been well are not new.
+  const untried = scope.habits.kind === 'proxy' && well !== undefined ? changedAfter(well.to) : changed;
+  return untried.some((path) => !scope.habits.generated.includes(path));
 }
 
 /** The kernel refuses such a file, and the C library then hands it to a shell, whose syntax error says nothing of the reason. */

@@ -7,6 +7,7 @@ import { declaredPaths } from './declared.js';
 import { type Descriptor, descriptorsOf, isWritable, ownSockets, type TcpSocket } from './descriptors.js';
 import { Polls } from './polls.js';
 import { descriptorLimitOf, waitsOf } from './process-facts.js';
+import { kindOf, type ProgramKind, processNamesOf } from './program-kind.js';
 import { type OwnNetwork, outputOf, type SubjectView } from './subject-view.js';
 
 const FILES_MAX = 64;
@@ -19,6 +20,18 @@ interface Behaviour {
   readonly waits: ThreadWaits;
   readonly connections: readonly string[];
 }
+
+/** Returns the addresses at which these listening sockets, and the Unix sockets among these descriptors, are reached. */
+export const listenersAmong = (
+  listening: readonly TcpSocket[],
+  descriptors: readonly Descriptor[],
+  network: OwnNetwork | undefined,
+): readonly string[] =>
+  [
+    ...new Set(
+      [...listening.map(({ local }) => local), ...unixListenersOf(descriptors)].flatMap(network?.reachedAt ?? reachedAt),
+    ),
+  ].slice(0, LISTENS_MAX);
 
 export class Habits {
   /** The settings files that were written during its last good start, probably by its own start script. */
@@ -51,6 +64,12 @@ export class Habits {
   #leader: number | undefined;
   #sockets = '';
   #unfinished: (Omit<Behaviour, 'connections'> & { readonly descriptors: readonly Descriptor[] }) | undefined;
+
+  #processNames: readonly string[] = [];
+
+  get kind(): ProgramKind | undefined {
+    return kindOf(this.#processNames, this.ports);
+  }
 
   usualBefore(moment: number): Behaviour | undefined {
     return this.#behaviours.findLast(({ at }) => at <= moment);
@@ -87,10 +106,7 @@ export class Habits {
     if (listeners === this.#listeners && this.listens.length > 0) return;
     this.#listeners = listeners;
     this.ports = listening.map(({ localPort }) => localPort);
-    const addresses = [...listening.map(({ local }) => local), ...unixListenersOf(descriptors)].flatMap(
-      this.network?.reachedAt ?? reachedAt,
-    );
-    this.listens = [...new Set([...addresses, ...this.listens])].slice(0, LISTENS_MAX);
+    this.listens = [...new Set([...listenersAmong(listening, descriptors, this.network), ...this.listens])].slice(0, LISTENS_MAX);
   }
 
   #note(behaviour: Behaviour): void {
@@ -109,6 +125,7 @@ export class Habits {
     this.written = [...new Set([...this.written, ...files.filter(isWritable).map(({ target }) => target)])].slice(-FILES_MAX);
     this.#outputs = files.flatMap(({ number, target }) => (number === '1' || number === '2' ? target : []));
     this.realCwd = readLink(`/proc/${pids[0]}/cwd`) || this.realCwd;
+    this.#processNames = processNamesOf(pids);
     this.uid = pids.map(userOf).find((uid) => uid > 0);
     this.descriptorLimit = descriptorLimitOf(pids.at(-1)!) || undefined;
   }

@@ -18,6 +18,13 @@ export const CHANGE_REPORT = v.object({
   isUndo: v.optional(v.boolean()),
 });
 
+export const COMPLAINT = v.object({
+  caller: text,
+  subject: text,
+  link: text,
+  agoMs: time,
+});
+
 export const FALL_BACK_REPORT = v.object({
   component: text,
   fields: list(text),
@@ -59,6 +66,7 @@ export const SUBJECT_REPORT = v.object({
   listens: v.optional(list(text)),
   calls: v.optional(list(text)),
   standsFor: v.optional(text),
+  holdsData: v.optional(v.boolean()),
   keepsCrashing: v.optional(v.boolean()),
   isLasting: v.optional(v.boolean()),
   isOwned: v.optional(v.boolean()),
@@ -394,6 +402,7 @@ export const ALARM = v.object({
 
 export const HOST_REPORT = schemaOf<HostReport>()({
   changes: v.optional(list(CHANGE_REPORT)),
+  complaints: v.optional(list(COMPLAINT)),
   fallBacks: v.optional(list(FALL_BACK_REPORT)),
   agent: v.optional(AGENT_REPORT),
   declaration: v.optional(DECLARATION_REPORT),
@@ -436,6 +445,9 @@ export const SIGNS = v.object({
   isPartial: v.optional(v.boolean()),
   troubleMs: v.optional(time),
   errorMs: v.optional(time),
+  causeSeenMs: v.optional(time),
+  isProxy: v.optional(v.boolean()),
+  listensAt: v.optional(list(text)),
   upMs: v.optional(time),
   changedMs: v.optional(time),
   clockOffsetMs: v.optional(time),
@@ -447,6 +459,7 @@ export const SIGNS = v.object({
 
 export const CALL_SIGNS = v.object({
   sign: v.optional(text),
+  namedMs: v.optional(time),
   isKnown: v.boolean(),
   wasAway: v.optional(v.boolean()),
   isDroppedHere: v.optional(v.boolean()),
@@ -458,6 +471,7 @@ export const CALL_SIGNS = v.object({
 export const LEAD = v.object({
   ...CALL_SIGNS.entries,
   subject: text,
+  address: v.optional(text),
 });
 
 export const RECENT_CHANGE = v.object({
@@ -489,5 +503,6 @@ export const TESTIMONY = schemaOf<Testimony>()({
   timeline: v.optional(TIMELINE),
   suspectsOutside: v.optional(v.boolean()),
   callsOutside: v.optional(v.boolean()),
+  takesTrial: v.optional(v.boolean()),
   absence: v.optional(v.object({ text: v.string(), ...CODED })),
 });

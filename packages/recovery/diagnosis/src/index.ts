@@ -37,10 +37,11 @@ export {
 } from './diagnose/causes/comparison.js';
 export { isStockPage } from './diagnose/causes/log/bodies.js';
 export { SERVER_ERROR, templateOf } from './diagnose/causes/log/lines.js';
-export { failsInNewCode } from './diagnose/chain/faulty-callee.js';
 export { firstOfEach, joinFacts, withEarlier } from './diagnose/chain/gather-facts.js';
+export type { ChainEnd } from './diagnose/chain/last-program.js';
 export { explainsLess, isSpecific } from './diagnose/chain/links.js';
 export { placesAt } from './diagnose/chain/testimony.js';
+export type { TraceResult } from './diagnose/chain/trace.js';
 export { withoutText } from './diagnose/chain/withhold.js';
 export { withCodedFindings } from './diagnose/coded-findings.js';
 export { diagnose } from './diagnose/diagnose.js';

@@ -10,6 +10,8 @@ import { type Place, type Testimony, testimonyOf } from '../src/diagnose/chain/t
 import { traceFailure } from '../src/diagnose/chain/trace.js';
 import { withoutText } from '../src/diagnose/chain/withhold.js';
 
+const tracedCause = async (...args: Parameters<typeof traceFailure>) => (await traceFailure(...args)).cause;
+
 const ONSET = 10_000_000;
 const NOW = ONSET + 20_000;
 const CALLS = {
@@ -59,7 +61,7 @@ function testify(place: Place, change: RecentChange | undefined, cause?: RootCau
 
 function trace(cause: RootCause | undefined, changes: Record<string, RecentChange>, places = PLACES) {
   const origin = { ...testify(places[0]!, changes['web-1'], cause), place: places[0]! };
-  return traceFailure(origin, NOW - ONSET, { places, ask: async (place) => testify(place, changes[place.subject]) });
+  return tracedCause(origin, NOW - ONSET, { places, ask: async (place) => testify(place, changes[place.subject]) });
 }
 
 test.each([
@@ -138,7 +140,7 @@ test.each([
 async function blamedWith(cause: RootCause, change: RecentChange, signs: Partial<Signs>, goodStarts: number[] = []) {
   const told = testify(PLACES[0]!, change, cause);
   const origin = { ...told, signs: { ...told.signs, ...signs }, timeline: { ...told.timeline!, goodStarts }, place: PLACES[0]! };
-  return (await traceFailure(origin, NOW - ONSET, { places: PLACES, ask: async (place) => testify(place, undefined) }))?.change;
+  return (await tracedCause(origin, NOW - ONSET, { places: PLACES, ask: async (place) => testify(place, undefined) }))?.change;
 }
 
 test.each([
@@ -167,7 +169,7 @@ test.each([
   const origin = { ...testify(PLACES[0]!, deploy(seconds)), leads: [lead], place: PLACES[0]! };
   const ask = async (place: Place) =>
     testify(place, undefined, place.subject === 'api-1' ? own('overloaded', say('cause.overloaded')) : undefined);
-  const cause = await traceFailure(origin, NOW - ONSET, { places: PLACES, ask });
+  const cause = await tracedCause(origin, NOW - ONSET, { places: PLACES, ask });
   expect([cause?.summary.includes('holds 50'), cause?.change?.kind]).toEqual([true, kind]);
 });
 
@@ -190,7 +192,7 @@ test.each([
   const lead = { subject: 'blog-1', isKnown: false, connections: 0, usualConnections: 0, ports: [], ...signs };
   const origin = { ...testify(PLACES[0]!, undefined, ERROR), leads: [lead], place: PLACES[0]! };
   const ask = async (place: Place) => testify(place, place.subject === 'blog-1' ? deploy(0) : undefined);
-  expect((await traceFailure(origin, NOW - ONSET, { places: PLACES, ask }))?.change?.component).toBe(component);
+  expect((await tracedCause(origin, NOW - ONSET, { places: PLACES, ask }))?.change?.component).toBe(component);
 });
 
 test('a deploy is confirmed only by a healthy instance that lacks it', async () => {
@@ -203,7 +205,7 @@ test('a deploy is confirmed only by a healthy instance that lacks it', async () 
 test('a job that fails is not told to reverse its own run', async () => {
   const place = { ...PLACES[4]!, job: 'failed', isServing: false } as const;
   const origin = { ...testify(place, job(0), ERROR), place };
-  const cause = await traceFailure(origin, NOW - ONSET, { places: PLACES, ask: async (other) => testify(other, undefined) });
+  const cause = await tracedCause(origin, NOW - ONSET, { places: PLACES, ask: async (other) => testify(other, undefined) });
   expect(cause?.change).toBeUndefined();
 });
 

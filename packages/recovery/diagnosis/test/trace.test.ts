@@ -51,7 +51,7 @@ async function trace(fleet: Record<string, Testimony>, users: Lead[] = []) {
     asked.push(subject);
     return fleet[subject]!;
   };
-  const cause = await traceFailure({ ...Object.values(fleet)[0]!, place: places[0]! }, 5000, {
+  const { cause } = await traceFailure({ ...Object.values(fleet)[0]!, place: places[0]! }, 5000, {
     places,
     ask,
     usersOf: async () => users,

@@ -4,21 +4,31 @@
 import { sampleNeighbours } from '@reknit/diagnosis';
 import type { ContextFacts, Neighbour, PastIncident, PeerVitals, QuorumView } from '@reknit/model';
 import { alarmedAt, closedAt, type Incident, isClosed, isFinal } from '@reknit/model';
-import { illDependencies } from './dependencies.js';
+import { illDependencies, isOnlyAccused } from './dependencies.js';
 import type { HostContext } from './host-context.js';
 
 /**
  * Returns the facts that can show a fault in a subject that answers and whose detectors are quiet. It is called in every
  * round.
  */
-export function clusterFactsOf(host: HostContext, subject: string): Pick<ContextFacts, 'quorum' | 'claims' | 'lag' | 'locks'> {
+export function clusterFactsOf(
+  host: HostContext,
+  subject: string,
+): Pick<ContextFacts, 'quorum' | 'claims' | 'lag' | 'locks' | 'complaint'> {
   const { quorum, claims = [], lag, locks = [] } = host.driver.surroundings(subject);
-  return { quorum: quorumOf(host, subject, quorum ?? ownViewOfQuorum(host, subject)), claims, lag, locks };
+  const complaint = host.complaints?.against(subject);
+  return {
+    quorum: quorumOf(host, subject, quorum ?? ownViewOfQuorum(host, subject)),
+    claims,
+    lag,
+    locks,
+    ...(complaint && { complaint }),
+  };
 }
 
-/** A plain program has none of these facts, so no rule needs to be tried on them. */
-export const isBlank = ({ quorum, claims, lag, locks }: ReturnType<typeof clusterFactsOf>): boolean =>
-  quorum === undefined && lag === undefined && claims.length + locks.length === 0;
+/** A plain program seldom has any of these facts, so no rule needs to be tried on them. */
+export const isBlank = ({ quorum, claims, lag, locks, complaint }: ReturnType<typeof clusterFactsOf>): boolean =>
+  quorum === undefined && lag === undefined && complaint === undefined && claims.length + locks.length === 0;
 
 export function contextFactsOf(host: HostContext, subject: string, servesSince: number | undefined): Partial<ContextFacts> {
   const kin = host.kin();
@@ -30,7 +40,10 @@ export function contextFactsOf(host: HostContext, subject: string, servesSince: 
     peers: peersOf(host, subject),
     neighbours: sampleNeighbours(neighboursOf(host, subject), onset ?? host.stamp()),
     recentIncidents: recentOf(host, subject),
-    fleet: { total: kin.length, unwell: kin.filter(({ isWell, subject: name }) => !isWell || name === subject).length },
+    fleet: {
+      total: kin.length,
+      unwell: kin.filter(({ isWell, subject: name }) => name === subject || (!isWell && !host.complaints?.against(name))).length,
+    },
     ...host.driver.surroundings(subject),
     ...clusterFactsOf(host, subject),
     signals: host.signals(subject),
@@ -80,7 +93,9 @@ function neighboursOf(host: HostContext, subject: string): readonly Neighbour[] 
     (!isClosed(incident) && incident.request === undefined);
   // An incident of the backup or of a condition causes no fault, and no driver knows its subject.
   const isOther = (incident: Incident): boolean => incident.subject !== subject && host.supervisors.has(incident.subject);
-  const open = host.incidents().filter((incident) => isOther(incident) && !isFinal(incident) && counts(incident));
+  const open = host
+    .incidents()
+    .filter((incident) => isOther(incident) && !isFinal(incident) && !isOnlyAccused(host, incident) && counts(incident));
   const needed = neededBy(host, subject, open);
   return open.map(({ id, subject: other, diagnosis, moments, phase }) => {
     const theirs = host.policy(other).group;

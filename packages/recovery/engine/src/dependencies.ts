@@ -28,9 +28,15 @@ export const illDependencies = (host: HostContext, subject: string): readonly st
     const onset = incidentsOf(host, subject).findLast((incident) => !isFinal(incident))?.moments.onset ?? host.stamp();
     return incidentsOf(host, instance).some(
       (incident) =>
-        (stillServes(incident) ? host.stamp() : onset) - incident.moments.onset < UNRELATED_AFTER_MS && isRecent(host, incident),
+        !isOnlyAccused(host, incident) &&
+        (stillServes(incident) ? host.stamp() : onset) - incident.moments.onset < UNRELATED_AFTER_MS &&
+        isRecent(host, incident),
     );
   });
+
+/** It passes its probes, and its incident only follows from the failure of a caller. */
+export const isOnlyAccused = (host: HostContext, { subject, diagnosis }: Incident): boolean =>
+  diagnosis?.facts.complaint !== undefined && !host.signals(subject).some(isFailingProbe);
 
 /** Returns the dependencies of which no instance serves at this moment. */
 export const failingDependencies = (host: HostContext, subject: string): readonly string[] =>

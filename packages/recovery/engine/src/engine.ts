@@ -20,6 +20,7 @@ import type { StopOutcome } from '@reknit/model';
 import { type Incident, isFinal, NO_STORE, onWallClock, RequestRefused, shiftedFacts } from '@reknit/model';
 import type { Pause } from '@reknit/repair';
 import { type Timer, untilMultiple } from '@reknit/runtime';
+import { Complaints } from './complaints.js';
 import { conditionIdOf } from './condition-id.js';
 import { createDuties, createElection } from './controller-duties.js';
 import { Executor } from './executor.js';
@@ -107,6 +108,7 @@ export class Engine {
       examine: (question) => executor.examiner.forCaller(question),
     });
     host.tracing = this.#tracer;
+    host.complaints = new Complaints(host, options);
     this.#election = createElection(host, reporter, options.host, () => [this.#duties.term, this.#placement?.dispatcher.term]);
     this.#placement =
       options.host === undefined

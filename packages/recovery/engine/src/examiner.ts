@@ -3,9 +3,9 @@
 import { type Millis, messageOf } from '@reknit/base';
 import { explainsLess, isSpecific, joinFacts, withEarlier } from '@reknit/diagnosis';
 import type { Question } from '@reknit/diagnosis/causes';
-import type { BaseFact, Examination, ExaminationRequest, RootCause } from '@reknit/model';
+import type { BaseFact, Chain, Complaint, Examination, ExaminationRequest, RootCause } from '@reknit/model';
 import { isFailingProbe, sameProcess } from '@reknit/model';
-import { type FaultyCallee, type Findings, hasTriedRestart, isOutside, type OutsideCause } from '@reknit/repair';
+import { chainAfter, type Findings, hasTriedRestart, isOutside, type OutsideCause } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { failingDependencies } from './dependencies.js';
 import type { Examinations, HostContext, Traced } from './host-context.js';
@@ -18,8 +18,8 @@ const EXAMINE_EVERY_MS: Millis = 5000;
 const SLOW_START_MS: Millis = 3000;
 /** A driver promises an answer within 3 s. One that breaks the promise must not hold a repair or a page back. */
 export const EXAMINATION_MS_MAX: Millis = 4000;
-/** A restart waits this long for the services that the program calls to be examined. */
-const TRACE_WAIT_MS: Millis = 3000;
+/** A restart waits this long for the services that the program calls to be examined. Without the first trace, no chain is known at all. */
+const TRACE_WAIT_MS: Readonly<Record<'first' | 'newer', Millis>> = { first: 6000, newer: 3000 };
 /** A restart somewhere along a chain hides its evidence for a moment. An instance that has just been repaired still explains its callers. */
 const REMEMBERED_MS: Millis = 15_000;
 /** Most programs stop, start and fail again within this time, even on a busy host. */
@@ -51,7 +51,8 @@ interface Failure {
   facts?: readonly BaseFact[];
   heard?: readonly BaseFact[];
   tracingSince?: number | undefined;
-  faultyCallee?: FaultyCallee | undefined;
+  hasBeenTraced?: true;
+  chain?: Chain | undefined;
   /** The process that was asked whether it is well in spite of the cause. */
   rechecked?: ProcessIdentity | undefined;
   traced?: { readonly cause: RootCause; readonly at: number } | undefined;
@@ -80,6 +81,7 @@ export class Examiner implements Examinations {
     this.#reviewedAt = now;
     const { supervisors, defects } = this.#host;
     this.#host.tracing?.review();
+    this.#host.complaints?.review();
     for (const [subject, supervisor] of supervisors) defects.guard(subject, () => this.#followInTurn(supervisor));
   }
 
@@ -137,7 +139,9 @@ export class Examiner implements Examinations {
     const incident = supervisor.incident ?? supervisor.handedOver;
     const known = this.#failures.get(supervisor);
     const since = known?.since ?? (state.kind === 'starting' ? state.since : now);
-    const answer = this.#ask(subject, { ...end, onset: Math.min(since, incident?.moments.onset ?? since) });
+    const complaint = this.#onlyComplaint(subject);
+    const onset = Math.min(since, incident?.moments.onset ?? since, now - (complaint?.agoMs ?? 0));
+    const answer = this.#ask(subject, { ...end, onset, ...(complaint && { caller: 'fails' }) });
     if (answer === undefined) return;
     const topic = { name: topicOf(supervisor, end), first: (known?.asked ?? 0) + 1 };
     const failure = known ?? { since, askedAt: now, asked: 0, answered: 0, topic };
@@ -173,14 +177,14 @@ export class Examiner implements Examinations {
     const { subject } = supervisor;
     const signs = examination.outlook?.signs;
     if (signs === undefined || host.tracing === undefined) return;
-    if (signs.ownCause === 'shows') failure.faultyCallee = undefined;
     if (signs.ownCause === 'shows' && failure.traced?.cause.name !== examination.rootCause?.name) failure.traced = undefined;
     if (failure.tracingSince !== undefined) return;
     failure.tracingSince = host.stamp();
     failure.onset ??= Math.min(failure.since, examination.at - (signs.troubleMs ?? 0));
     const note = (found: Traced): void => {
       const { cause, isPartial, facts } = found;
-      failure.faultyCallee = faultyAfter(failure.faultyCallee, found, host.stamp());
+      failure.chain = chainAfter(failure.chain, found, host.stamp());
+      failure.hasBeenTraced = true;
       failure.heard = withEarlier(facts, failure.heard, host.stamp());
       if (!host.hasEnded && this.#failureOf(subject) === failure) this.#record(supervisor);
       const { traced } = failure;
@@ -205,7 +209,7 @@ export class Examiner implements Examinations {
     const now = this.#host.stamp();
     const { telling: latest, onset = now, facts = [] } = this.#failures.get(supervisor) ?? {};
     const isLiving = supervisor.state.kind === 'living';
-    const isFailing = !isLiving || this.#hasFailingProcess(supervisor);
+    const isFailing = !isLiving || (this.#hasFailingProcess(supervisor) && this.#onlyComplaint(subject) === undefined);
     if (latest?.outlook !== undefined && isFailing)
       return { ...latest, facts, outlook: { ...latest.outlook, signs: { ...latest.outlook.signs, troubleMs: now - onset } } };
     const fresh = isLiving ? await this.#ask(subject, { onset: now - agoMs, caller }) : undefined;
@@ -269,9 +273,20 @@ export class Examiner implements Examinations {
 
   findings(subject: string, process: ProcessIdentity | undefined): Findings | undefined {
     const failure = this.#failureOf(subject);
-    if (failure?.latest === undefined || (process !== undefined && !sameProcess(failure.process, process))) return undefined;
-    const { latest, faultyCallee, tracingSince = Number.NEGATIVE_INFINITY } = failure;
-    return { faultyCallee, isBeingTraced: this.#host.stamp() - tracingSince < TRACE_WAIT_MS, ...latest };
+    if (failure?.latest === undefined) return undefined;
+    // What lies behind it also holds for a new process that has not been examined yet.
+    if (process !== undefined && !sameProcess(failure.process, process)) return failure.chain && { chain: failure.chain };
+    const { latest, chain, onset, hasBeenTraced, tracingSince = Number.NEGATIVE_INFINITY } = failure;
+    const trace = hasBeenTraced ? 'newer' : 'first';
+    const awaitedTrace = this.#host.stamp() - tracingSince < TRACE_WAIT_MS[trace] ? trace : undefined;
+    // A process that has exited is started again, whatever lies behind it.
+    return { chain: process && chain, onset, awaitedTrace, ...latest };
+  }
+
+  /** An instance that passes its probes is examined as for its caller, which gives it the benefit of the doubt. */
+  #onlyComplaint(subject: string): Complaint | undefined {
+    const complaint = this.#host.complaints?.against(subject);
+    return complaint && !this.#host.signals(subject).some(isFailingProbe) ? complaint : undefined;
   }
 
   #failureOf(subject: string): Failure | undefined {
@@ -355,14 +370,4 @@ function outsideAfter(
   const same = sameProcess(before?.process, process) ? before : undefined;
   if (rootCause !== undefined && isOutside(rootCause)) return { process, rootCause, since: same?.since ?? now };
   return same && { ...same, goneAt: same.goneAt ?? now };
-}
-
-/** Its time runs from the first trace that has found it, so a fault that comes and goes does not hold a restart back for ever. */
-function faultyAfter(
-  before: FaultyCallee | undefined,
-  { faultyCallee: subject, isPartial }: Traced,
-  now: number,
-): FaultyCallee | undefined {
-  if (subject !== undefined) return { subject, since: before?.since ?? now };
-  return before === undefined || isPartial ? before : { ...before, goneAt: before.goneAt ?? now };
 }

@@ -5,12 +5,14 @@
 // setting the clock cannot make a repair look shorter than it was.
 
 import { attempt } from '@reknit/base';
+import type { TraceResult } from '@reknit/diagnosis';
 import { Divergence, PeerViews, steadyStamp, wallSkew } from '@reknit/diagnosis';
 import { FailureDetector } from '@reknit/failure-detector';
 import type { Upstreams } from '@reknit/fleet';
 import { NOTHING_MOVES, type PlacementControl, StopGuard } from '@reknit/fleet';
 import type {
   BaseFact,
+  Complaint,
   CompleteDriver,
   Examination,
   ExaminationRequest,
@@ -69,12 +71,9 @@ export interface AwaitedJobs {
   unheardBy(subject: string): readonly string[];
 }
 
-export interface Traced {
-  readonly cause: RootCause | undefined;
+export interface Traced extends TraceResult {
   /** What the other instances have shown. */
   readonly facts?: readonly BaseFact[];
-  /** The root of the chain, if that has just been changed and fails in its own code. */
-  readonly faultyCallee?: string | undefined;
   /** Some instance could not be examined in full. */
   readonly isPartial: boolean;
 }
@@ -88,6 +87,17 @@ export interface Tracing {
   /** Adds the latest revision to these facts, whichever components it has changed. */
   withLatestDeploy(subject: string, facts: readonly BaseFact[], onset: number): readonly BaseFact[];
   trace(subject: string, examination: Examination, onset: number): Promise<Traced>;
+}
+
+/** The complaints of failing callers, of this host and of the others. */
+export interface ComplaintSource {
+  review(): void;
+  /** Returns those of this host's callers. */
+  report(): readonly Complaint[] | undefined;
+  /** Returns undefined unless it counts against the present process, and nothing else does. */
+  against(subject: string): Complaint | undefined;
+  /** Whether a complaint would count. @param agoMs how long ago the caller was last well */
+  takesTrial(subject: string, agoMs: number): boolean;
 }
 
 /** What is known about the root causes of the present failures. */
@@ -119,6 +129,7 @@ export class HostContext {
   readonly journal: Journal;
   readonly defects: Defects;
   tracing: Tracing | undefined;
+  complaints: ComplaintSource | undefined;
   readonly observer: string;
   /** The id stays the same across restarts of the agent. */
   readonly agentId: string;

@@ -104,6 +104,7 @@ export class LiveView implements SubjectView {
       outsideCause,
       isMovable: this.isMovable(),
       findings,
+      complaint: host.complaints?.against(subject),
       trial: state.kind === 'living' || state.kind === 'starting' ? trialOf(host, subject) : undefined,
       runningDependants: runningDependants(host, subject),
       lacksRepairLock: host.repairLock.lacks(policy.group, subject),

@@ -97,6 +97,13 @@ export class Supervisor {
     return waitingStep?.incident === this.incident?.id ? waitingStep?.hold : undefined;
   }
 
+  /** Its restart is only offered, because a caller may be failing for it. An agent that has just started goes by the diagnosis. */
+  get isRestartOffered(): boolean {
+    const { waitingStep } = this.#self;
+    if (waitingStep?.incident === this.incident?.id) return waitingStep?.isOffer === true;
+    return this.incident?.diagnosis?.facts.complaint?.link === 'weak';
+  }
+
   get refusal(): string | undefined {
     return this.#self.refusal;
   }

@@ -1,8 +1,8 @@
 // Connects the tracing of failures to the fleet: it knows which instance listens where, asks the other hosts, and answers them.
-// What it finds only explains. A repair reads one thing of it: whether the fault lies in the new code of a callee.
+// A repair reads one thing of what it finds: the last program of the chain.
 import type { Millis } from '@reknit/base';
 import { type Said, said, say } from '@reknit/base/codes';
-import { failsInNewCode, placesAt, withoutText } from '@reknit/diagnosis';
+import { placesAt, withoutText } from '@reknit/diagnosis';
 import {
   factsOfOthers,
   type Inquiries,
@@ -45,7 +45,6 @@ interface TracerOptions {
 interface ReportedPlace extends Place {
   readonly report: SubjectReport;
   readonly isHeard: boolean;
-  readonly isDatabase: boolean;
 }
 
 type Edges = ReturnType<Tracing['edgesOf']>;
@@ -56,6 +55,8 @@ export class Tracer implements Tracing {
   readonly #deploys: DeployLog = new DeployLog();
   #edges: ReadonlyMap<string, Edges> = new Map();
   #edgesAt = 0;
+  /** When each instance that was stopped on request was first seen so. */
+  #stoppedAt: ReadonlyMap<string, number> = new Map();
   #known: { readonly at: Millis; readonly places: readonly ReportedPlace[] } | undefined;
 
   constructor(options: TracerOptions) {
@@ -75,6 +76,8 @@ export class Tracer implements Tracing {
       host.supervisors.size > 0 &&
       (host.supervisors.has(subject) ? [subject] : [...host.supervisors.keys()]).every((each) => host.policy(each).isOwned);
     this.#deploys.review(this.#options.rollout?.(), now, isOwned);
+    const stopped = [...host.supervisors.values()].filter(({ state }) => state.kind === 'parked');
+    this.#stoppedAt = new Map(stopped.map(({ subject }) => [subject, this.#stoppedAt.get(subject) ?? now]));
     const newest = Math.max(0, ...[...host.supervisors.values()].map(({ state }) => ('since' in state ? (state.since ?? 0) : 0)));
     if (now - this.#edgesAt < Math.min(EDGES_FRESH_MS, Math.max(2 * PLACES_FRESH_MS, this.#edgesAt - newest))) return;
     this.#edgesAt = now;
@@ -82,14 +85,15 @@ export class Tracer implements Tracing {
     for (const subject of host.driver.subjects) {
       const traffic = host.defects.guard(subject, () => host.driver.traffic(subject));
       if (traffic === undefined) continue;
-      const { group, dependsOn } = host.policy(subject);
-      const { listens, standsFor } = traffic;
+      const { group, dependsOn, state } = host.policy(subject);
+      const { listens, standsFor, holdsData } = traffic;
       const seen = traffic.calls.flatMap((address) => placesAt(address, name, this.#places())).map(({ component }) => component);
       const calls = [...new Set([...dependsOn, ...seen, standsFor ?? group])].filter((each) => each !== group);
       edges.set(subject, {
         ...(listens.length > 0 && { listens }),
         ...(calls.length > 0 && { calls }),
         ...(standsFor && { standsFor }),
+        ...((holdsData || state === 'volatile') && { holdsData: true }),
       });
     }
     this.#edges = edges;
@@ -110,18 +114,15 @@ export class Tracer implements Tracing {
     const places = this.#places();
     const place = places.find((each) => each.subject === subject);
     const own = place && testimonyOf(examination, place, places);
-    if (place === undefined || own === undefined) return { cause: undefined, isPartial: true };
+    if (place === undefined || own === undefined) return { cause: undefined, isPartial: true, isImplicated: false, troubled: [] };
     const deadline = host.stamp() + TRACE_MS_MAX;
     let isPartial = own.signs.isPartial === true;
     const heard: BaseFact[] = [];
-    const ofPrograms = new Map<string, Testimony>();
     const ask = async (other: ReportedPlace, question: Question): Promise<Testimony> => {
       const answer =
         host.stamp() > deadline || host.hasEnded ? fromReport(other, say('term.no-time')) : await this.#ask(other, question);
       isPartial ||= question.about === undefined && answer.signs.isPartial === true;
       if (other.component !== place.component) heard.push(...(answer.facts ?? []));
-      if (question.about === undefined && !other.isDatabase && other.component !== place.component)
-        ofPrograms.set(other.subject, answer);
       return answer;
     };
     const usersOf = async (used: ReportedPlace): Promise<readonly Lead[]> => {
@@ -131,15 +132,12 @@ export class Tracer implements Tracing {
       const answers = await Promise.all(hosts.map((each) => this.#ask({ ...used, host: each }, question)));
       return answers.flatMap(({ leads }) => leads);
     };
-    const cause = await traceFailure({ ...toldAt(host.stamp(), own), place }, Math.max(0, host.stamp() - onset), {
+    const result = await traceFailure({ ...toldAt(host.stamp(), own), place }, Math.max(0, host.stamp() - onset), {
       places,
       ask,
       usersOf,
     });
-    const root = cause?.chain?.at(-1)?.subject;
-    const testimony = root === undefined ? undefined : ofPrograms.get(root);
-    const faultyCallee = cause && testimony && failsInNewCode(cause, testimony, onset) ? root : undefined;
-    return { cause, isPartial, faultyCallee, facts: factsOfOthers(heard, root, onset) };
+    return { ...result, isPartial, facts: factsOfOthers(heard, result.cause?.chain?.at(-1)?.subject, onset) };
   }
 
   /** Answers another host. What an instance with an open incident logs is in the reports and the store anyway. */
@@ -186,9 +184,18 @@ export class Tracer implements Tracing {
     }
     if (question.about === 'users')
       return { signs: { state: 'passing', clues: [], isWaiting: false }, leads: await this.#usersOf(place) };
+    const onset = host.stamp() - question.agoMs;
     const examination = await examine(question);
     const { problem = say('term.link-failing') } = place.report;
-    return (examination && testimonyOf(examination, place, this.#places())) ?? fromReport(place, said(problem));
+    const testimony = examination && testimonyOf(examination, place, this.#places());
+    if (testimony !== undefined)
+      return { ...testimony, takesTrial: host.complaints?.takesTrial(place.subject, host.stamp() - onset) };
+    const reported = fromReport(place, said(problem));
+    // A caller that has stayed well beside a stopped instance does not miss it.
+    const stoppedAt = this.#stoppedAt.get(place.subject);
+    return stoppedAt === undefined
+      ? reported
+      : { ...reported, signs: { ...reported.signs, troubleMs: host.stamp() - stoppedAt } };
   }
 
   /** Returns this host's instances that are connected to that one, the busiest first. */
@@ -226,7 +233,7 @@ function placesOn(host: HostEvidence, hostCount: number): readonly ReportedPlace
   const { subjects = [], replicas = [] } = host.report ?? {};
   const isHeard = isReporting(host);
   return subjects.flatMap((report) => {
-    const { subject, component, isUnplaced, isJob, listens = [], calls = [], standsFor } = report;
+    const { subject, component, isUnplaced, isJob, listens = [], calls = [], standsFor, holdsData, isStranded } = report;
     const state = stateIn(report);
     if (component === undefined || state === 'elsewhere' || (state === 'finished' && !isJob) || isUnplaced) return [];
     const isReplica = replicas.some((each) => each.subject === subject && each.term === undefined);
@@ -243,7 +250,8 @@ function placesOn(host: HostEvidence, hostCount: number): readonly ReportedPlace
       job,
       isServing,
       isReplica,
-      isDatabase: replicas.some((each) => each.subject === subject),
+      isStopped: state === 'stopped' && !isStranded,
+      holdsData: holdsData || replicas.some((each) => each.subject === subject),
       isHeard,
       report,
     };

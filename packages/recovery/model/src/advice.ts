@@ -64,9 +64,18 @@ export function commandByHand(incident: Incident, reason: Wording): string {
 export const commandInViewOf = (cause: RootCause | undefined, command: string, subject: string): string =>
   cause?.change !== undefined && command === `reknit restart ${subject}` ? `reknit why ${subject}` : command;
 
+/** The reasons for which a program in front of a failing one is left running. */
+const BEHIND_IT = [
+  'restraint.callee-fails',
+  'restraint.callee-offered',
+  'restraint.callee-stopped',
+  'restraint.callee-suspected',
+  'restraint.fault-behind',
+] as const;
+
 /** The program still runs, and a restart has not helped or would not. One that was given up after its exits does need a start. */
 function isRestartInVain({ diagnosis, runs }: Incident, reason: Wording): boolean {
-  if (means(reason, 'restraint.next-trial', 'restraint.trial', 'restraint.outside-cause', 'restraint.faulty-callee')) return true;
+  if (means(reason, 'restraint.next-trial', 'restraint.trial', 'restraint.outside-cause', ...BEHIND_IT)) return true;
   return diagnosis?.verdict === 'unhealthy' && runs.some(({ action }) => action === 'restart');
 }
 

@@ -3,6 +3,7 @@
 
 import { type Message, say } from '@reknit/base/codes';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
+import type { Complaint } from './chain.js';
 import type { FaultName } from './fault-names.js';
 import type { Signal } from './signal.js';
 
@@ -185,6 +186,8 @@ export interface ContextFacts {
   readonly quorum: QuorumView | undefined;
   readonly lag: Lag | undefined;
   readonly locks: readonly ContendedLock[];
+  /** The failure of a caller was traced to it. */
+  readonly complaint?: Complaint | undefined;
   /** systemd or Docker runs it. */
   readonly isOwned?: true;
 }

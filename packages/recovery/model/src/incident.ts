@@ -188,7 +188,7 @@ export interface Incident {
   readonly diagnosis?: Diagnosis;
   /** Why it fails, if that is known. It may arrive after the diagnosis. */
   readonly rootCause?: RootCause;
-  /** The same failure, followed through other instances. It explains, and no repair reads it. */
+  /** The same failure, followed through other instances. It only explains: a repair reads the newest trace. */
   readonly tracedCause?: RootCause;
   /** The errors, changes, probes and waiting that were seen, whatever the cause. */
   readonly facts?: readonly BaseFact[];

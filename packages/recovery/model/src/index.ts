@@ -26,6 +26,7 @@ export {
   sayRootCause,
 } from './advice.js';
 export { type BaseFact, shiftedFacts } from './base-facts.js';
+export type { Chain, Complaint, LastProgram } from './chain.js';
 export { isFilePath, PROMPT_MS, type RecentChange, receivedAt, SETTLING_MS, SUSPECTED_MS, type Timeline } from './changes.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './check.js';
 export type { Cause, Diagnosis, Finding, Hypothesis, Missing, Source } from './diagnosis.js';

@@ -135,6 +135,8 @@ export interface Traffic {
   readonly calls: readonly string[];
   /** The component to which it leads, if it is one of Reknit's proxies. */
   readonly standsFor?: string | undefined;
+  /** It is a database or a broker, although it is declared as a plain program. */
+  readonly holdsData?: boolean | undefined;
 }
 
 /** An open connection of an instance: the address that it leads to, and its local port. */
@@ -147,6 +149,8 @@ export interface OutgoingConnection {
 export interface CallSigns {
   /** `named`: a new error names it. `lost`: packets get no answer. `tolerated`: the caller stayed well while it failed. */
   readonly sign?: OpenSet<'lost' | 'refused' | 'named' | 'waiting' | 'tolerated'> | undefined;
+  /** How long ago an error last named it. */
+  readonly namedMs?: number | undefined;
   /** It is declared or was seen. Otherwise only a log speaks of it. */
   readonly isKnown: boolean;
   /** It refused the caller for a moment, as during a deploy, and the caller has been failing with another error since. */
@@ -173,6 +177,12 @@ export interface Signs {
   readonly troubleMs?: number | undefined;
   /** How long ago the error on which its cause rests was first read. */
   readonly errorMs?: number | undefined;
+  /** How long ago that error was last read. It is 0 for a cause that was measured, and absent without a cause. */
+  readonly causeSeenMs?: number | undefined;
+  /** It is a reverse proxy, and accepts the connections of its probe. */
+  readonly isProxy?: boolean | undefined;
+  /** The addresses at which it listens now. They are looked up only for a caller. */
+  readonly listensAt?: readonly Name[] | undefined;
   /** How long ago its process started, and its files or declaration changed. */
   readonly upMs?: number | undefined;
   readonly changedMs?: number | undefined;

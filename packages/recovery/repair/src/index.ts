@@ -10,7 +10,6 @@ export {
 } from './recover/brakes.js';
 export {
   allowsTrials,
-  type FaultyCallee,
   type Findings,
   hasTriedRestart,
   isOutside,
@@ -21,6 +20,7 @@ export {
   type Trial,
   WITHHELD_MS_MAX,
 } from './recover/cause-rules.js';
+export { chainAfter, complaintOf, isDueForTrial } from './recover/chain-rule.js';
 export { fingerprintOf, isApproved, whatChanged } from './recover/fingerprint.js';
 export { KillSwitch, type KillSwitchReader, type SwitchReading, type SwitchState } from './recover/kill-switch.js';
 export {

@@ -1,8 +1,9 @@
 // The programs of a simulated rollout, and the production driver for them. They outlive the agent that started them.
 import type { Millis } from '@reknit/base';
 import { LOG_DEFAULTS } from '@reknit/config';
-import type { Instruments, ProbeSpec } from '@reknit/diagnosis';
+import { Detectors, type Instruments, type ProbeSpec } from '@reknit/diagnosis';
 import type { ProcessComponent } from '@reknit/kinds';
+import type { ProbeOutcome } from '@reknit/model';
 import { type ComponentDriver, componentDriverOf, ProcessDriver } from '@reknit/programs';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
 import type { Machine, World } from '@reknit/runtime/simulated';
@@ -66,8 +67,11 @@ export class Programs {
   readonly launched: Launched[] = [];
   readonly #world: World;
   readonly #machine: Machine;
+  readonly #probe: ((subject: string) => ProbeOutcome) | undefined;
 
-  constructor(world: World, machine: Machine) {
+  /** @param probe answers the probe of a living process, in place of its version. With it the detectors run too. */
+  constructor(world: World, machine: Machine, probe?: (subject: string) => ProbeOutcome) {
+    this.#probe = probe;
     this.#world = world;
     this.#machine = machine;
     world.program('program', ({ clock, processes: { self } }, [, , kind]) => {
@@ -113,7 +117,8 @@ export class Programs {
           runtime.clock.after(1, () => {
             const own = this.living.find(({ subject }) => probe.kind === 'http' && probe.url === `http://${subject}`);
             const isUnwell = own !== undefined && faultOf(own.subject, own.version) === 'unwell';
-            const outcome = own?.isReady === true ? 'good' : isUnwell ? 'bad' : 'refused';
+            const outcome =
+              (own && this.#probe?.(own.subject)) ?? (own?.isReady === true ? 'good' : isUnwell ? 'bad' : 'refused');
             resolve({ outcome, detail: outcome });
           });
         }),
@@ -127,6 +132,7 @@ export class Programs {
         components,
         surplus,
         instruments,
+        ...(this.#probe && { detectors: new Detectors({ runtime, instruments }) }),
         directory: '/components',
         platform: {
           groups: {

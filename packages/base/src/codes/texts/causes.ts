@@ -4,6 +4,7 @@ export const CAUSES = {
   'cause.chain.absent': 'it does not serve: {reason}',
   'cause.chain.failing': 'it fails too, and the cause is unknown',
   'cause.chain.second': 'a second cause is in {instance}: {cause}',
+  'cause.relayed': 'in the application behind it: {cause}',
   'cause.chain.slow': 'it is much slower than usual, and the cause is unknown',
   'cause.chain.unexamined': 'the cause is unknown: its calls to {instance} fail, which could not be examined in time',
   'cause.missing-interpreter': 'the interpreter {name} is missing',

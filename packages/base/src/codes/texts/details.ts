@@ -33,6 +33,7 @@ export const DETAILS = {
   'finding.answers': 'it answers its health probe ({health})',
   'finding.blocked': 'it is in uninterruptible sleep (state D)',
   'finding.busy': 'its main thread runs: it is busy, not hung',
+  'finding.caller-fails': 'the failure of {caller} was traced to it',
   'finding.few-exits': 'recent exits: {count} (a crash loop needs {needed})',
   'finding.gone': 'process {pid} is gone (kernel)',
   'finding.gone-or-zombie': 'process {pid} is gone or a zombie (kernel)',

@@ -6,6 +6,11 @@ export const REPAIRS = {
   'restraint.as-declared': 'as declared',
   'restraint.back-off': 'the next start comes in {duration} (back-off)',
   'restraint.by-fault-class': 'a fault of this class is only repaired after an approval',
+  'restraint.callee-fails': 'the fault lies in {callee}, so this instance is left running',
+  'restraint.callee-offered':
+    'the fault may lie in {callee}, so this instance is left running; a restart of {callee} is offered for approval, see  reknit why {callee}',
+  'restraint.callee-stopped': '{callee} was stopped on request, so this instance is left running',
+  'restraint.callee-suspected': 'the fault may lie in {callee}, so this instance is left running',
   'restraint.cause-gone': 'it is restarted soon, unless it recovers by itself',
   'restraint.cooldown': 'the cooldown after its repair ({fault}) lasts another {seconds} s',
   'restraint.data-loss':
@@ -15,6 +20,7 @@ export const REPAIRS = {
   'restraint.dependency-read-only': 'it depends on {name}, which takes no writes yet',
   'restraint.dependency-unhealthy': 'it depends on {name}, which is unhealthy or has only just recovered',
   'restraint.elsewhere': 'it {where}: ask there',
+  'restraint.fault-behind': 'the fault lies behind this instance, so it is left running',
   'restraint.given-up': 'it stays down until an operator starts it',
   'restraint.group-busy': '{subjects} of {group} is under repair: {limit} at a time in one failure domain',
   'restraint.host-closed': '{reason}',
@@ -44,7 +50,7 @@ export const REPAIRS = {
   'restraint.other-declaration':
     '{subject} is declared differently than on {host}; apply the same file there with  {command} , or accept the difference there with  reknit resume {subject}',
   'restraint.other-repair': 'the repair of {subject} ({fault}) comes first',
-  'restraint.faulty-callee': '{callee} has just been changed and fails in its own code, so this instance is left running',
+  'restraint.offered': 'it passes its probes, but {caller} may fail because of it: its restart waits for an approval, {command}',
   'restraint.outside-cause': 'a restart would not remove the cause, so it is left running',
   'restraint.passive': 'mode passive: it would need an approval',
   'restraint.paused': 'healing of {subject} is paused by {by}{left}: only observing',

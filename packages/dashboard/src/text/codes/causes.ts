@@ -17,6 +17,7 @@ export const CAUSES = {
   'cause.chain.absent': '它没有提供服务：{reason}',
   'cause.chain.failing': '它也出现故障，原因未知',
   'cause.chain.second': '另一个原因在 {instance}：{cause}',
+  'cause.relayed': '在它后面的应用中：{cause}',
   'cause.chain.slow': '它比平时慢得多，原因未知',
   'cause.chain.unexamined': '原因未知：对 {instance} 的调用失败，但未能及时检查该实例',
   'cause.clock-skew': '所在主机的时钟{offset}',

@@ -32,6 +32,7 @@ export const DETAILS = {
   'finding.answers': '它应答了健康探测（{health}）',
   'finding.blocked': '它处于不可中断睡眠（状态 D）',
   'finding.busy': '其主线程在运行：是繁忙，而非挂起',
+  'finding.caller-fails': '{caller} 的故障被追溯到它',
   'finding.few-exits': '最近退出 {count} 次（崩溃循环需要 {needed} 次）',
   'finding.gone': '进程 {pid} 已退出（内核）',
   'finding.gone-or-zombie': '进程 {pid} 已退出或成为僵尸进程（内核）',

@@ -6,6 +6,10 @@ export const REPAIRS = {
   'restraint.as-declared': '按声明',
   'restraint.back-off': '{duration} 后再次启动（退避）',
   'restraint.by-fault-class': '此类故障须经批准才会修复',
+  'restraint.callee-fails': '故障出在 {callee}，因此本实例保持运行',
+  'restraint.callee-offered': '故障可能出在 {callee}，因此本实例保持运行；{callee} 的重启正在等待批准，见  reknit why {callee}',
+  'restraint.callee-stopped': '{callee} 已按请求停止，因此本实例保持运行',
+  'restraint.callee-suspected': '故障可能出在 {callee}，因此本实例保持运行',
   'restraint.cause-gone': '若未自行恢复，稍后会重启',
   'restraint.cooldown': '上次修复（{fault}）后的冷却期还剩 {seconds} 秒',
   'restraint.data-loss':
@@ -15,6 +19,7 @@ export const REPAIRS = {
   'restraint.dependency-read-only': '依赖的 {name} 尚不能写入',
   'restraint.dependency-unhealthy': '依赖的 {name} 异常或刚刚恢复',
   'restraint.elsewhere': '它不在本机（{where}）：请到那里操作',
+  'restraint.fault-behind': '故障出在本实例的后端，因此它保持运行',
   'restraint.given-up': '保持停止，直到运维人员启动它',
   'restraint.group-busy': '{group} 的 {subjects} 正在修复：同一故障域每次最多 {limit} 个',
   'restraint.host-closed': '主机不接收实例：{reason}',
@@ -41,7 +46,7 @@ export const REPAIRS = {
   'restraint.other-declaration':
     '{subject} 的声明与 {host} 上的不同；请在那里用  {command}  应用同一文件，或用  reknit resume {subject}  接受差异',
   'restraint.other-repair': '先修复 {subject}（{fault}）',
-  'restraint.faulty-callee': '{callee} 刚被变更，且故障出在它自己的代码中，因此本实例保持运行',
+  'restraint.offered': '它的探针通过，但 {caller} 可能因它而失败：它的重启正在等待批准，{command}',
   'restraint.outside-cause': '重启无法消除原因，因此保持运行',
   'restraint.passive': '被动模式：需要批准',
   'restraint.paused': '{subject} 的自愈已被 {by} 暂停{left}：只观察',

@@ -2,7 +2,7 @@
 // for the approval, or takes the repair lock.
 
 import type { Millis } from '@reknit/base';
-import { joined, say } from '@reknit/base/codes';
+import { joined, means, say } from '@reknit/base/codes';
 import type { Action, Foresight } from '@reknit/model';
 import { fingerprintOf, isApproved, type Reason, reasonOf, reasonsBut } from '@reknit/repair';
 import type { WantedStep } from './contract.js';
@@ -37,15 +37,14 @@ export function isRefusal(step: Step, reasons: readonly Reason[]): boolean {
 export function wait(step: Step, wanted: WantedStep, reasons: readonly Reason[]): void {
   const { incident, now } = step;
   const [first] = reasons;
-  step.self.waitingStep = { wanted, incident: incident.id };
+  step.self.waitingStep = { wanted, incident: incident.id, isOffer: means(first, 'restraint.offered') };
   const isByChoice = reasonOf(reasons, 'kill-switch', 'maintenance', 'observe', 'approval', 'unforeseen', 'owner') !== undefined;
   if (first === undefined || isByChoice) return;
-  const { outsideCause, findings, trial } = step.view.hostView(step.state, step.memory);
+  const { outsideCause, trial } = step.view.hostView(step.state, step.memory);
   // After a trial that has helped, it only waits for its turn.
   const waitedMs = Math.abs(now - (trial?.kind === 'helped' ? trial.at : (incident.moments.detected ?? now)));
   const isShared = reasonOf(reasons, 'outside-cause', 'trial') !== undefined;
-  const needsPerson =
-    first.kind === 'outside-cause' && [outsideCause, findings?.faultyCallee].some((each) => each && each.goneAt === undefined);
+  const needsPerson = first.kind === 'outside-cause' && outsideCause !== undefined && outsideCause.goneAt === undefined;
   const reason = say('page.restrained', { reason: joined(reasons) });
   step.self.waitingStep = { wanted, incident: incident.id, hold: { reason, next: first.next, waitedMs, needsPerson, isShared } };
 }

@@ -74,7 +74,7 @@ export function diagnosed(step: Step, state: Living, silence: Silence | undefine
  * neither a stopped one nor a database waits at all.
  */
 function awaitsExamination({ view, policy, open, state }: Step, { processState, silence }: Facts): boolean {
-  const awaited = view.awaitedExamination() ?? (view.examined(state).findings?.isBeingTraced ? 'newer' : undefined);
+  const awaited = view.awaitedExamination() ?? view.examined(state).findings?.awaitedTrace;
   if (awaited === undefined || processState === 'stopped' || !isPlainProgram(policy)) return false;
   // The verification of an ill process must not pass meanwhile.
   if (open?.phase.kind === 'verifying') return false;

@@ -68,7 +68,8 @@ function ladderByCause(step: Step, verdict: Verdict): Ladder | undefined {
   const { view, state, open, policy } = step;
   if (state.kind !== 'living' || !isPlainProgram(policy) || !CHOSEN_BY_CAUSE.has(verdict)) return undefined;
   const hostView = view.hostView(state, step.memory);
-  const { outsideCause, trial, findings } = hostView;
+  const { outsideCause, trial, findings, complaint } = hostView;
+  if (complaint !== undefined) return TRIAL;
   if (verdict === 'dependency-down') return mayCureItself(hostView) ? TRIAL : undefined;
   const isOfHost = outsideCause?.rootCause.location === 'host' && outsideCause.goneAt === undefined;
   if (isOfHost && view.canMove(open?.id, 'controller')) return [['relocate'], ['restart'], ['page']];

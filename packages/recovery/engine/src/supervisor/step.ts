@@ -38,7 +38,9 @@ export interface SupervisorState {
   /** The incident for which an earlier agent had begun a start. */
   resumedStart: string | undefined;
   /** The step that waits for its reasons to end. Decisions find the reasons anew, and only the pager reads `hold`. */
-  waitingStep: { readonly wanted: WantedStep; readonly incident: string; readonly hold?: HeldRepair } | undefined;
+  waitingStep:
+    | { readonly wanted: WantedStep; readonly incident: string; readonly hold?: HeldRepair; readonly isOffer?: boolean }
+    | undefined;
   /** The trial restarts that were left out, because the next process could not have started. */
   refusedTrials?: { readonly incident: string; readonly count: number; readonly lastAt: number };
   foreseen: { readonly at: number; readonly incident: string; readonly foresight: Foresight | undefined } | undefined;

@@ -142,6 +142,7 @@ export class HealthWatch {
         ),
       ),
       changes: this.#changes.report(),
+      complaints: host.complaints?.report(),
       declaration: this.#options.declaration?.(),
       fallBacks: this.#options.fallBacks?.(),
       store: this.#probe.report(),

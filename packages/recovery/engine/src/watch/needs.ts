@@ -5,7 +5,8 @@ import type { Halt } from '@reknit/model';
 import { isApproved } from '@reknit/repair';
 import type { Supervisor } from '../supervisor.js';
 
-export function needOf({ subject, incident, handedOver, heldRepair }: Supervisor, halt: Halt | undefined): Need | undefined {
+export function needOf(supervisor: Supervisor, halt: Halt | undefined): Need | undefined {
+  const { subject, incident, handedOver, heldRepair } = supervisor;
   if (handedOver !== undefined) {
     const { phase } = handedOver;
     const escalation = phase.kind === 'escalated' ? { text: phase.reason, ...codeAndValues(phase) } : undefined;
@@ -18,6 +19,8 @@ export function needOf({ subject, incident, handedOver, heldRepair }: Supervisor
   if (incident === undefined) return undefined;
   if (heldRepair !== undefined) return { kind: 'held', incident, ...heldRepair };
   if (incident.phase.kind !== 'awaiting-approval' || isApproved(incident)) return undefined;
+  // The page of the failing caller tells of an offer.
+  if (supervisor.isRestartOffered) return undefined;
   // The page does not show the plan, and nobody should approve one unseen.
   const next = `reknit incident ${incident.id}`;
   return { kind: 'approval', incident, fingerprint: incident.phase.fingerprint, reason: say('page.approval', { subject }), next };

@@ -364,26 +364,27 @@ describe('a failure that is traced along learnt calls', () => {
     expect(conditionOf('n1')?.rootCause?.name).toBe(name);
   });
 
-  it.each([{ callees }, { callees, stuck: 'n3' }])(
-    'is first paged as without them, and repaired at most 3 s later: %j',
-    async (options) => {
-      const courseOf = async (given: Options) => {
-        const { fail, pass, pages, agent } = await site({ ...given, restartCures: false });
-        await pass(10);
-        for (const subject of ALL) fail(subject);
-        await pass(60);
-        return {
-          pagedAt: pages[0]!.at,
-          repairs: agent.engine
-            .incidents()
-            .flatMap(({ subject, moments }) => (ALL.includes(subject) ? [moments.firstAction] : [])),
-        };
-      };
-      const [traced, plain] = [await courseOf(options), await courseOf({ ...options, callees: undefined })];
-      expect([traced.pagedAt, traced.repairs.map(Boolean)]).toEqual([plain.pagedAt, plain.repairs.map(Boolean)]);
-      for (const [at, time = 0] of traced.repairs.entries()) expect(time).toBeLessThanOrEqual((plain.repairs[at] ?? 0) + 3000);
-    },
-  );
+  async function courseOf(options: Options) {
+    const { fail, pass, pages, agent } = await site({ ...options, restartCures: false });
+    await pass(10);
+    for (const subject of ALL) fail(subject);
+    await pass(60);
+    const incidents = agent.engine.incidents();
+    const repairs = ALL.map((name) => incidents.find(({ subject }) => subject === name)?.moments.firstAction);
+    return { pagedAt: pages[0]!.at, repairs };
+  }
+
+  it('is first paged as without them, and repaired at most 3 s later, if the calls form a circle', async () => {
+    const [traced, plain] = [await courseOf({ callees }), await courseOf({})];
+    expect([traced.pagedAt, traced.repairs.map(Boolean)]).toEqual([plain.pagedAt, plain.repairs.map(Boolean)]);
+    for (const [at, time = 0] of traced.repairs.entries()) expect(time).toBeLessThanOrEqual((plain.repairs[at] ?? 0) + 3000);
+  });
+
+  it('is paged no later than without them, and ends at a callee that cannot be examined', async () => {
+    const [traced, plain] = [await courseOf({ callees, stuck: 'n3' }), await courseOf({ stuck: 'n3' })];
+    expect(traced.pagedAt).toBeLessThanOrEqual(plain.pagedAt);
+    expect(traced.repairs.map(Boolean)).toEqual([false, false, true]);
+  });
 });
 
 it('programs that fail on one outside service share a page', async () => {

@@ -2,6 +2,7 @@
 
 import type { Page } from '@reknit/diagnosis';
 import type { BaseFact, Examination, ExaminationRequest, Outlook, Policy, RootCause, SubjectNotice } from '@reknit/model';
+import type { FleetLink } from '../../../fleet/src/fleet-link.js';
 import { components } from './components.js';
 
 export const DISK: RootCause = {
@@ -45,6 +46,9 @@ interface Options {
   readonly isPartial?: boolean;
   /** Its channel does not say whether it wants to hear of an end. */
   readonly hasPlainChannel?: boolean;
+  readonly fleet?: FleetLink;
+  /** Slower rounds make a long outage cheaper to run. */
+  readonly probeEveryMs?: number;
 }
 
 /** By default there are three programs with one instance each. A restart destroys the evidence of a cause inside the process. */
@@ -57,6 +61,8 @@ export async function site({
   stuck,
   isPartial,
   hasPlainChannel,
+  fleet,
+  probeEveryMs,
 }: Options = {}) {
   const causes = new Map<string, RootCause>();
   /** The base facts that each program shows. */
@@ -112,7 +118,8 @@ export async function site({
     },
     {
       recordsElsewhere: true,
-      hasHealth: true,
+      health: () => ({ fleet }),
+      settings: probeEveryMs === undefined ? {} : { probeEveryMs },
       pages: [{ name: 'test', resolved: hasPlainChannel ? undefined : true, send: async (page) => void pages.push(page) }],
     },
   );

@@ -4,7 +4,7 @@
 import type { Millis } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
 import type { RoleReport } from '@reknit/failover';
-import type { Ask, BaseFact, Dropouts, KeptFiles, Name, OpenSet, RootCause, SubjectNotice } from '@reknit/model';
+import type { Ask, BaseFact, Complaint, Dropouts, KeptFiles, Name, OpenSet, RootCause, SubjectNotice } from '@reknit/model';
 import { FRESH_MS } from '@reknit/model';
 import type { UpstreamsReport } from './upstreams-report.js';
 
@@ -36,6 +36,8 @@ export interface SubjectReport {
   readonly listens?: readonly Name[] | undefined;
   readonly calls?: readonly Name[] | undefined;
   readonly standsFor?: Name | undefined;
+  /** It is a database that Reknit does not manage, or a volatile program. */
+  readonly holdsData?: boolean | undefined;
   /** It serves now, but crashes again and again. */
   readonly keepsCrashing?: boolean | undefined;
   /** True if its start or its failing probes have lasted so long that the start of a dependency no longer excuses them. */
@@ -198,6 +200,8 @@ export interface AgentReport {
 
 export interface HostReport {
   readonly changes?: readonly ChangeReport[] | undefined;
+  /** This is absent unless a failure here was traced to a program that passes its own probes. */
+  readonly complaints?: readonly Complaint[] | undefined;
   readonly fallBacks?: readonly FallBackReport[] | undefined;
   /** This is absent while there is nothing to say. */
   readonly agent?: AgentReport | undefined;

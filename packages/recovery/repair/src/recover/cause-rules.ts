@@ -5,18 +5,16 @@
 import { backOffMs, type Millis } from '@reknit/base';
 import { type Message, say } from '@reknit/base/codes';
 import { breached, computes } from '@reknit/diagnosis';
-import type { Examination, Incident, Policy, RestartBudget, RootCause } from '@reknit/model';
+import type { Chain, Examination, Incident, Policy, RestartBudget, RootCause } from '@reknit/model';
 import { DISRUPTIVE } from './brakes.js';
 
 /** After the cause is gone, a program gets this long to reconnect and to pass its probes again. */
-const RECOVERY_MS: Millis = 15_000;
+export const RECOVERY_MS: Millis = 15_000;
 /** The diagnosis may be wrong, so a restart is tried after this time in any case. */
 export const WITHHELD_MS_MAX: Millis = 15 * 60_000;
-/** A chain rests on logs and may be wrong, so it holds a restart back for less. */
-const SPARED_MS_MAX: Millis = 5 * 60_000;
 /** The pause after the first trial. It doubles with each further one. */
 const TRIAL_FIRST_MS: Millis = 30_000;
-const TRIAL_CAP_MS: Millis = 5 * 60_000;
+export const TRIAL_CAP_MS: Millis = 5 * 60_000;
 /** News shorten the pause to this share. It is not zero, because a program may rewrite its own settings at each start. */
 const EARLY_SHARE = 0.1;
 /** A process that recovers by itself once the cause is gone shows that by the next examination. */
@@ -52,14 +50,12 @@ export type Trial =
 
 /** What the newest examination of the present process has found. */
 export interface Findings extends Pick<Examination, 'rootCause' | 'hasNewSettings' | 'answersBadly'> {
-  /** The services that it calls are being examined, and should have answered in a moment. */
-  readonly isBeingTraced?: boolean;
-  readonly faultyCallee?: FaultyCallee | undefined;
-}
-
-/** The program to which the failure was traced, and which fails in the code or settings that it has just been given. */
-export interface FaultyCallee extends Pick<OutsideCause, 'since' | 'goneAt'> {
-  readonly subject: string;
+  /** The services that it calls are being examined, for the `first` time in this failure or for a `newer` trace. */
+  readonly awaitedTrace?: 'first' | 'newer' | undefined;
+  /** It is present if the failure of its living process was traced to another supervised program. */
+  readonly chain?: Chain | undefined;
+  /** When it was last well. */
+  readonly onset?: number | undefined;
 }
 
 /** The part of the view of one subject that these rules read. */
@@ -120,22 +116,7 @@ export function nextTrialAt(
 }
 
 /** Returns undefined if the cause is no reason to leave the process running. */
-export const whyLeftRunning = (view: CauseView, incident: Incident | undefined): Hold | undefined =>
-  whySpared(view, incident) ?? whyInVain(view, incident);
-
-type Hold = Message & { readonly until: number };
-
-/** The restart of a sound proxy would cut off the requests that the fault behind it leaves alone. */
-function whySpared({ findings, at }: CauseView, incident: Incident | undefined): Hold | undefined {
-  const { faultyCallee, hasNewSettings } = findings ?? {};
-  if (faultyCallee === undefined || hasNewSettings || hasFaultOfItsOwn({ location: 'dependency' }, incident)) return undefined;
-  const { subject: callee, since, goneAt } = faultyCallee;
-  const until = Math.min(since + SPARED_MS_MAX, (goneAt ?? Number.POSITIVE_INFINITY) + RECOVERY_MS);
-  if (at >= until) return undefined;
-  return { ...(goneAt === undefined ? say('restraint.faulty-callee', { callee }) : say('restraint.cause-gone')), until };
-}
-
-function whyInVain(view: CauseView, incident: Incident | undefined): Hold | undefined {
+export function whyInVain(view: CauseView, incident: Incident | undefined): (Message & { readonly until: number }) | undefined {
   const { outsideCause, restarts, at } = view;
   if (outsideCause === undefined || hasFaultOfItsOwn(outsideCause.rootCause, incident)) return undefined;
   const { rootCause, since, goneAt } = outsideCause;

@@ -11,7 +11,8 @@ import type { Action, DataLoss, FaultName, ModeMark, OwnerReport, RestartBudget 
 import { alarmedAt, EVERYTHING, type Halt, type Incident } from '@reknit/model';
 import { type BackOffOptions, isSpent } from './back-off.js';
 import { type BrakeQuestion, type BrakeSettings, DISRUPTIVE, majorityBrake, paceBrakes, spentBudget } from './brakes.js';
-import { type CauseView, hasFaultOfItsOwn, isPlainProgram, mayCureItself, whyLeftRunning } from './cause-rules.js';
+import { hasFaultOfItsOwn, isPlainProgram, mayCureItself, whyInVain } from './cause-rules.js';
+import { type ChainView, repairInChain } from './chain-rule.js';
 import { fingerprintOf, isApproved } from './fingerprint.js';
 import type { SwitchReading } from './kill-switch.js';
 import { type SourcedMode, strictestMode } from './modes.js';
@@ -24,7 +25,7 @@ export type Intent = Action | 'start';
 export type Asker = 'engine' | 'controller' | 'operator' | 'operator-with-force';
 
 /** The facts about one subject on one host. A fact that is absent forbids nothing. */
-export interface HostView extends CauseView {
+export interface HostView extends ChainView {
   /**
    * The current time in the agent's stamp, which advances with the monotonic clock. All other times here are in the same
    * stamp.
@@ -311,6 +312,17 @@ function approval(action: Intent, question: WhyNotQuestion): readonly Reason[] {
     const command = approveCommand(incident);
     return reasonIf('approval', say('restraint.owner-approval', { reason: risk, command }), command);
   }
+  const inChain = repairInChain(view, incident);
+  if (
+    inChain.kind === 'offer' &&
+    incident !== undefined &&
+    action !== 'wait' &&
+    mode !== 'observe' &&
+    view.condition === 'serving'
+  ) {
+    const command = approveCommand(incident);
+    return reasonIf('approval', say('restraint.offered', { caller: inChain.caller, command }), command);
+  }
   if (mode !== 'passive' || action === 'wait' || (action === 'start' && view.halt === undefined)) return [];
   if (incident === undefined || incident.request !== undefined)
     return reasonIf('approval', say('restraint.passive'), action === 'start' ? startCommand(subject, view) : next);
@@ -332,8 +344,10 @@ function dependencies(action: Intent, question: WhyNotQuestion): readonly Reason
   // Its new settings may no longer lead to the dependency that it fails on.
   const needed = missingDependencies.filter((name) => !isWorthTrial || name !== findings?.rootCause?.blamed?.name);
   const missing = needsStart(action, question) ? needed : [];
-  const ill =
-    !isWorthTrial && mayEndHealthyProcess(action, question) ? illDependencies.filter((name) => !missing.includes(name)) : [];
+  const inChain = repairInChain(question.view, question.incident);
+  const isAwaited = (name: string): boolean =>
+    !missing.includes(name) && !(inChain.kind === 'last-resort' && inChain.component === name);
+  const ill = !isWorthTrial && mayEndHealthyProcess(action, question) ? illDependencies.filter(isAwaited) : [];
   return [
     ...missing.flatMap((name) => reasonIf('dependency', say('restraint.dependency-down', { name }), 'reknit why')),
     ...awaited.flatMap((name) => reasonIf('dependency', say('restraint.dependency-read-only', { name }), `reknit why ${name}`)),
@@ -354,7 +368,10 @@ function outsideCause(action: Intent, { subject, incident, view }: WhyNotQuestio
   const isDeclared = policy.ladder !== undefined || (view.condition === 'down' && policy.startWithinMs !== undefined);
   const escapes = action === 'relocate' && cause?.rootCause.location === 'host' && view.isMovable === true;
   if (isDeclared || escapes || !isPlainProgram(policy) || (incident !== undefined && isApproved(incident))) return [];
-  const reason = whyLeftRunning(view, incident);
+  const inChain = repairInChain(view, incident);
+  if (inChain.kind === 'spare')
+    return [{ kind: 'outside-cause', ...inChain.reason, until: inChain.until, next: `reknit why ${subject}` }];
+  const reason = whyInVain(view, incident);
   return reason === undefined ? [] : [{ kind: 'outside-cause', ...reason, next: `reknit why ${subject}` }];
 }
 

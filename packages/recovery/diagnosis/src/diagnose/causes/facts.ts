@@ -87,6 +87,8 @@ export interface ClientFacts {
 export interface TrafficFacts {
   readonly machine: string;
   readonly listens: readonly string[];
+  /** `listens` includes the addresses that it has left, and these do not. */
+  readonly listensNow?: readonly string[] | undefined;
   readonly isLoopbackOnly: boolean;
   /** The addresses in its declaration and its configuration, and what those with a name resolve to. */
   readonly declared: readonly string[];
@@ -310,6 +312,8 @@ export interface CauseFacts {
   readonly about?: 'changes' | undefined;
   /** It is a database whose role Reknit sets. */
   readonly isDatabase?: boolean;
+  /** It is a reverse proxy, such as nginx. */
+  readonly isProxy?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob?: boolean | undefined;
   /** An env or config file was changed after its living process had started. */

@@ -51,6 +51,9 @@ const OF_CLIENTS: readonly CauseEntry[] = [overloaded, databaseConnections, desc
 const CLIENT_LEFT =
   /broken ?pipe|\bEPIPE\b|reset by peer|ClientAbort|(?:from|to|on) client\b|client (?:prematurely )?(?:closed|disconnected|unexpected)/i;
 
+/** nginx and Apache copy what a FastCGI application writes to its standard error into their own log. */
+const RELAYED = /FastCGI sent in stderr|AH01071: Got error/;
+
 export interface Candidate {
   readonly entry: CauseEntry;
   readonly finding: Finding;
@@ -62,8 +65,17 @@ export function findBest(collected: CauseFacts): Candidate | undefined {
   const all = ENTRIES.flatMap((entry) => candidatesOf(entry, facts));
   return all
     .map((each) => inViewOf(all, each, facts))
+    .map(withRelayedError)
     .filter((each) => !facts.isPartial || standsWithoutTheRest(each, facts))
     .sort((a, b) => rankOf(b, facts) - rankOf(a, facts))[0];
+}
+
+/** Whatever such an error tells, it has happened in the application. */
+function withRelayedError(candidate: Candidate): Candidate {
+  const { error, finding } = candidate;
+  if (error === undefined || !says(error, RELAYED)) return candidate;
+  const summary = say('cause.relayed', { cause: finding.summary });
+  return { ...candidate, finding: { ...finding, summary, location: 'dependency' } };
 }
 
 /**

@@ -39,6 +39,9 @@ export function outlookOf(collected: CauseFacts): Outlook {
     isPartial: facts.isPartial,
     troubleMs: troubleAt && at - troubleAt,
     errorMs: best?.error?.began && at - best.error.began.to,
+    causeSeenMs: facts.reported === undefined ? best && Math.max(0, at - (best.error?.lastAt ?? at)) : 0,
+    isProxy: facts.isProxy && facts.probe?.outcome !== 'refused',
+    listensAt: traffic?.listensNow,
     upMs: startedAt && at - startedAt,
     changedMs: changes[0] && at - changes[0].at,
     clockOffsetMs,
@@ -97,11 +100,13 @@ function callsOf(
       ['waiting', isWaiting && isAwaited(address, facts)],
     ];
     const sign = signs.find(([, holds]) => holds)?.[0];
+    const namedAt = errors.filter((error) => mentionsOf(error).includes(address)).map(({ lastAt }) => lastAt);
     const isKnown = peer !== undefined || declared.includes(address);
     return {
       address: onMachine(resolved[address] ?? address, machine),
       sign,
       isKnown,
+      ...(isNamed && { namedMs: Math.max(0, facts.at - Math.max(...namedAt)) }),
       ...(away.includes(address) && { wasAway: true }),
       isDroppedHere,
       connections,

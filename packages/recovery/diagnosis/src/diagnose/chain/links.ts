@@ -68,7 +68,9 @@ export const likely = (name: string, summary: Message, nextStep: Message): RootC
 export function leadsToFollow({ leads, signs, cause, suspectsOutside }: Testimony): readonly Lead[] {
   if (signs.ownCause === 'shows') return BACKED_UP.has(cause?.name ?? '') ? leads.filter(({ sign }) => sign === 'waiting') : [];
   const isPointed = suspectsOutside || leads.some((lead) => lead.isKnown && isSuspicious(lead) && lead.sign !== 'waiting');
-  return leads.filter((lead) => (isPointed ? isSuspicious(lead) : lead.sign !== 'tolerated'));
+  const followed = leads.filter((lead) => (isPointed ? isSuspicious(lead) : lead.sign !== 'tolerated'));
+  // A proxy needs its only upstream, although it has survived an error of it.
+  return signs.isProxy && !isPointed && followed.length === 0 ? leads : followed;
 }
 
 export interface Link {
@@ -122,11 +124,11 @@ function hasBetterReason(link: Link, root: RootCause): boolean {
   return !isSpecific(root) && cause.location === 'dependency';
 }
 
-const pointsTo = ({ caller: { cause }, lead, callee }: Link): boolean =>
+export const pointsTo = ({ caller: { cause }, lead, callee }: Link): boolean =>
   isSuspicious(lead) || (cause?.confidence === 'confirmed' && cause.blamed?.name === callee.place.component);
 
 /** The caller blames some service, and this is the only one known. A brief call is never seen, so the callee must show trouble too. */
-const isOnlyCallee = ({ caller: { cause, leads, callsOutside } }: Link): boolean =>
+export const isOnlyCallee = ({ caller: { cause, leads, callsOutside } }: Link): boolean =>
   leads.length === 1 && !callsOutside && cause?.location === 'dependency';
 
 /** These are the answers of a database, so the only one that the caller uses has given them. */

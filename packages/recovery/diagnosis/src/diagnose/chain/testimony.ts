@@ -15,7 +15,11 @@ export interface Place {
   readonly calls: readonly string[];
   readonly standsFor?: string | undefined;
   readonly isServing: boolean;
+  /** It was stopped on request. */
+  readonly isStopped?: boolean | undefined;
   readonly isReplica?: boolean | undefined;
+  /** It is a database, managed or not, or a volatile program. */
+  readonly holdsData?: boolean | undefined;
   /** A job is not meant to serve, so only one that has failed can be the root of a chain. */
   readonly job?: 'sound' | 'failed' | undefined;
 }
@@ -36,6 +40,8 @@ export interface Question {
 /** An instance that the examined one calls. */
 export interface Lead extends CallSigns {
   readonly subject: Name;
+  /** The one of its addresses that is called. */
+  readonly address?: Name | undefined;
 }
 
 export interface Testimony {
@@ -48,6 +54,8 @@ export interface Testimony {
   readonly suspectsOutside?: boolean | undefined;
   /** It has connections to such a service, or its errors name one. */
   readonly callsOutside?: boolean | undefined;
+  /** Its agent would take a complaint of this caller about its present process. */
+  readonly takesTrial?: boolean | undefined;
   /** Why it was not examined: its host did not answer, or it has no process. */
   readonly absence?: Said | undefined;
 }
@@ -71,10 +79,12 @@ function instancesOf(name: string, places: readonly Place[]): readonly Place[] {
   return all.every(({ isReplica }) => isReplica) ? all : all.filter(({ isReplica }) => !isReplica);
 }
 
+/** A listener on all interfaces also serves the loopback. */
+export const listenersFor = (address: string): readonly string[] => [address, address.replace(/^127[\d.]+:/, '*:')];
+
 /** Looks through a proxy of Reknit's that serves. Several hosts may have one address, as that of a bridge for containers. */
 export function placesAt(address: string, from: string, places: readonly Place[]): readonly Place[] {
-  const on = (wanted: string): readonly Place[] => places.filter(({ listens }) => listens.includes(wanted));
-  const found = [...on(address), ...on(address.replace(/^127[\d.]+:/, '*:'))];
+  const found = listenersFor(address).flatMap((wanted) => places.filter(({ listens }) => listens.includes(wanted)));
   const place = found.find(({ host }) => host === from) ?? found[0];
   if (place === undefined) return [];
   return place.standsFor !== undefined && place.isServing ? instancesOf(place.standsFor, places) : [place];
@@ -87,8 +97,16 @@ export function testimonyOf(
 ): Testimony | undefined {
   if (outlook === undefined) return undefined;
   const { signs, calls, words, timeline } = outlook;
-  const found = calls.map(({ address, ...call }) => ({ call, callees: placesAt(address, own.host, places) }));
-  const byAddress = found.flatMap(({ call, callees }) => callees.map(({ subject }): Lead => ({ ...call, subject })));
+  const found = calls.map(({ address, ...call }) => ({ call, address, callees: placesAt(address, own.host, places) }));
+  const byAddress = found.flatMap(({ call, address, callees }) =>
+    callees.map(
+      ({ subject, listens }): Lead => ({
+        ...call,
+        subject,
+        address: listenersFor(address).find((each) => listens.includes(each)),
+      }),
+    ),
+  );
   const named = places.flatMap(({ component }) => (words.includes(component) ? component : []));
   const byName = [...new Set([...own.calls, ...named])].flatMap((name) => {
     const isReached = places.some((each) => each.component === name && byAddress.some(({ subject }) => subject === each.subject));

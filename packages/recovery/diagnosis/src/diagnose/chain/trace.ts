@@ -7,6 +7,7 @@ import { isSkewed } from '../causes/catalogue/host.js';
 import { explanationOf, system } from '../causes/cause-entry.js';
 import { mechanismBeside, withBlame } from './blame.js';
 import { type Consumer, changeOf, compareWithSiblings, consumerOf, OF_CALLERS, wrongClockAmong } from './comparisons.js';
+import { type ChainEnd, chainEndOf } from './last-program.js';
 import {
   endsUnseen,
   faultBetween,
@@ -61,8 +62,12 @@ const rankOf = (path: Path): number =>
   2 * Number(rootOf(path).signs.state === 'failing') +
   Number(path.cause.confidence === 'confirmed');
 
-/** Returns undefined if the other instances add nothing to the origin's own cause. */
-export const traceFailure = (origin: Witness, agoMs: Millis, fleet: Fleet): Promise<RootCause | undefined> =>
+export interface TraceResult extends ChainEnd {
+  /** It is undefined if the other instances add nothing to the origin's own cause. */
+  readonly cause: RootCause | undefined;
+}
+
+export const traceFailure = (origin: Witness, agoMs: Millis, fleet: Fleet): Promise<TraceResult> =>
   new Trace(origin, agoMs, fleet).run();
 
 class Trace {
@@ -78,10 +83,18 @@ class Trace {
     this.#asked.set(origin.place.subject, Promise.resolve(origin));
   }
 
-  async run(): Promise<RootCause | undefined> {
-    const origin = this.#origin;
-    const [path, ...others] = await this.#pathsFrom([origin]);
+  async run(): Promise<TraceResult> {
+    const paths = await this.#pathsFrom([this.#origin]);
     const heard = await Promise.all(this.#asked.values());
+    const { cause, consumer } = await this.#explain(paths, heard);
+    return { cause, ...chainEndOf({ path: paths[0]?.witnesses ?? [this.#origin], heard, cause, consumer: consumer?.component }) };
+  }
+
+  async #explain(
+    [path, ...others]: readonly Path[],
+    heard: readonly Witness[],
+  ): Promise<{ cause?: RootCause; consumer?: Consumer | undefined }> {
+    const origin = this.#origin;
     const root = path === undefined ? origin : rootOf(path);
     const clock = origin.signs.ownCause === 'shows' ? undefined : wrongClockAmong(heard);
     const isSettled = path?.cause.confidence === 'confirmed' && isSpecific(path.cause);
@@ -92,7 +105,7 @@ class Trace {
     const mechanism =
       isUnknown && !root.signs.isPartial && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
     const { witnesses = [origin], teller = origin, isFirm = true } = path ?? {};
-    const failing = root.signs.state === 'failing' ? root : teller;
+    const failing = showsItself(root, mechanism) ? root : teller;
     const scene: Scene = {
       path: witnesses,
       failing,
@@ -104,16 +117,18 @@ class Trace {
     };
     const suspects = suspectsIn(scene);
     const cause = suspects[0] ? mechanismBeside(suspects[0], scene) : mechanism;
-    if (cause === undefined) return undefined;
+    if (cause === undefined) return {};
     const notes = [...compared.evidence, ...(isSpecific(cause) ? [] : notesOn(heard, witnesses))];
-    if (root === origin && cause === origin.cause && notes.length + suspects.length === 0 && consumer === undefined)
-      return undefined;
+    if (root === origin && cause === origin.cause && notes.length + suspects.length === 0 && consumer === undefined) return {};
     const second = others.find((each) => isIndependent(each, root, cause));
     const more = [
       consumer?.told,
       second && say('cause.chain.second', { instance: nameOf(second.teller), cause: summaryOf(second.cause) }),
     ].filter((each) => each !== undefined);
-    return withBlame(describePath({ witnesses, teller, isFirm, cause }, more, notes), suspects, scene, siblings);
+    return {
+      cause: withBlame(describePath({ witnesses, teller, isFirm, cause }, more, notes), suspects, scene, siblings),
+      consumer,
+    };
   }
 
   /** Returns all who were heard, and asks the jobs and the other users of the same services for their changes. */
@@ -226,6 +241,10 @@ class Trace {
     return consumerOf(root, cause, (await this.#hearAll(others.slice(0, BRANCHES_MAX))).map(counted));
   }
 }
+
+/** An error that a proxy has copied into its log is still that of the root. */
+const showsItself = ({ signs }: Witness, cause: RootCause | undefined): boolean =>
+  signs.state === 'failing' || cause?.code === 'cause.relayed';
 
 /** Where both ends tell of the same thing, the caller's words are kept if they are as certain: it knows which user or table it is about. */
 function inBestWords(path: Path, { caller, callee }: Link): Path {

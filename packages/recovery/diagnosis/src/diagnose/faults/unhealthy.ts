@@ -1,5 +1,5 @@
 // A declared probe, metric or log pattern says that the subject is ill, and no other class explains it. It is restarted
-// because the operator asked for it by declaring so.
+// because the operator asked for it by declaring so. The probe may also be that of a caller, whose failure was traced to it.
 //
 // Its own health endpoint is not enough. It may say "bad" because of somebody else (no leader, no database),
 // and a restart would take away what still answers.
@@ -49,6 +49,14 @@ export const UNHEALTHY: FaultDefinition = {
         const [log] = alarmingLogs(f);
         return log === undefined ? undefined : said(saySignal(log));
       }),
+    },
+    {
+      id: 'caller-fails',
+      from: 'neighbours',
+      means: 'a caller fails, and it is the last program of the chain',
+      weight: 3,
+      opens: true,
+      ...worded(({ complaint }) => complaint && say('finding.caller-fails', { caller: complaint.caller })),
     },
     {
       id: 'bad-by-own-word',

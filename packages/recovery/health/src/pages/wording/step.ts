@@ -5,6 +5,9 @@ import { clausesOf, withRole } from './clauses.js';
 import { fitting, STEP_MAX } from './layout.js';
 import { backupProblemOf, type Story } from './story.js';
 
+/** The step for a known cause is better than those of these restraints. */
+const AFTER_CAUSE: readonly string[] = ['restraint.callee-offered', 'restraint.job-not-retried'];
+
 /** A step is told whole or not at all, because a part of a command may do something else. */
 export function stepOf(story: Story): string {
   const steps = story.kind === 'approval' ? [approvalOf(story)] : stepsOf(story);
@@ -21,7 +24,7 @@ function approvalOf({ at, next, incident }: Story): string | undefined {
 function stepsOf(story: Story): readonly (string | undefined)[] {
   const { lead, origin, subject, next, rootCause, clauses } = story;
   const steps = withRole(clauses, 'step');
-  const decision = steps.find(({ code = '' }) => code !== 'restraint.job-not-retried' && /^(?:restraint|promotion)\./.test(code));
+  const decision = steps.find(({ code = '' }) => !AFTER_CAUSE.includes(code) && /^(?:restraint|promotion)\./.test(code));
   const returns = clauses.filter(({ code }) => code === 'loss.bring-back' || code === 'loss.bring-back-for');
   const [ofCause, action] = [stepOfCause(story), actionOf(story)];
   // A program that was given up stays down although its cause is removed.

@@ -1,0 +1,85 @@
+// Carries the complaints of failing callers to the last programs of their chains. A complaint travels in the report of its host for as
+// long as it holds, so nothing has to be withdrawn. The agent of the callee decides what follows, by recover/chain-rule.ts.
+import type { Millis } from '@reknit/base';
+import { isReporting } from '@reknit/health';
+import type { Complaint } from '@reknit/model';
+import { badAmong } from '@reknit/model';
+import { allowsTrials, complaintOf, isDueForTrial } from '@reknit/repair';
+import { isUnderWay } from '@reknit/rollout';
+import type { ComplaintSource, HostContext } from './host-context.js';
+import type { EngineOptions } from './options.js';
+import type { Supervisor } from './supervisor.js';
+
+/** A report has one for each instance that is complained about. This keeps it small if hundreds fail. */
+const COMPLAINTS_MAX = 64;
+
+type ComplaintsOptions = Pick<EngineOptions, 'health' | 'rollout'>;
+
+export class Complaints implements ComplaintSource {
+  readonly #host: HostContext;
+  readonly #options: ComplaintsOptions;
+  #own: readonly Complaint[] = [];
+  #received: ReadonlyMap<string, Complaint> = new Map();
+  #reviewedAt = 0;
+
+  constructor(host: HostContext, options: ComplaintsOptions) {
+    this.#host = host;
+    this.#options = options;
+  }
+
+  review(): void {
+    const host = this.#host;
+    this.#reviewedAt = host.stamp();
+    const own = [...host.supervisors.values()].flatMap((each) => this.#raisedBy(each) ?? []);
+    this.#own = [...strongestOf(own).values()].slice(0, COMPLAINTS_MAX);
+    const others = (this.#options.health?.fleet?.hosts() ?? [])
+      .filter(isReporting)
+      .flatMap(({ report: { complaints = [] }, ageMs }) => complaints.map((each) => ({ ...each, agoMs: each.agoMs + ageMs })));
+    this.#received = strongestOf([...this.#own, ...others]);
+  }
+
+  report(): readonly Complaint[] | undefined {
+    return this.#own.length === 0 ? undefined : this.#own.map((each) => this.#asOfNow(each));
+  }
+
+  against(subject: string): Complaint | undefined {
+    const host = this.#host;
+    const received = this.#received.get(subject);
+    const complaint = received && this.#asOfNow(received);
+    if (complaint === undefined || !this.takesTrial(subject, complaint.agoMs)) return undefined;
+    // A rollout judges its instances itself, and would take a new incident for a failure of its release.
+    if (isUnderWay(this.#options.rollout?.()) && host.supervisors.get(subject)?.incident === undefined) return undefined;
+    return badAmong(host.signals(subject)).length === 0 ? complaint : undefined;
+  }
+
+  takesTrial(subject: string, agoMs: Millis): boolean {
+    const host = this.#host;
+    const state = host.supervisors.get(subject)?.state;
+    if (state?.kind !== 'living') return false;
+    const policy = host.policy(subject);
+    if (!allowsTrials(policy) || policy.oneShot || policy.restart === 'never' || policy.mode === 'observe') return false;
+    return !host.driver.traffic(subject)?.holdsData && isDueForTrial({ servingMs: host.stamp() - state.since, agoMs });
+  }
+
+  #raisedBy({ subject, process, incident, handedOver }: Supervisor): Complaint | undefined {
+    const host = this.#host;
+    if (process === undefined || (incident ?? handedOver)?.diagnosis === undefined) return undefined;
+    const { chain, onset, hasNewSettings } = host.examinations?.findings(subject, process) ?? {};
+    const bad = chain === undefined ? [] : badAmong(host.signals(subject));
+    if (chain === undefined || onset === undefined || hasNewSettings || bad.length === 0) return undefined;
+    // Somebody who has paused the caller may be working on it.
+    if (host.restraints.inForce().some(({ scope, mode }) => scope === subject && mode === 'maintenance')) return undefined;
+    return complaintOf({ subject, chain, onset, failsProbe: bad.some(({ kind }) => kind === 'probe') }, host.stamp());
+  }
+
+  #asOfNow(complaint: Complaint): Complaint {
+    return { ...complaint, agoMs: Math.round(complaint.agoMs + this.#host.stamp() - this.#reviewedAt) };
+  }
+}
+
+/** Keeps one complaint about each instance: a firm one if there is any, and of those the newest failure. */
+function strongestOf(complaints: readonly Complaint[]): ReadonlyMap<string, Complaint> {
+  const isFirm = ({ link }: Complaint): number => Number(link === 'firm');
+  const weakestFirst = complaints.toSorted((a, b) => isFirm(a) - isFirm(b) || b.agoMs - a.agoMs);
+  return new Map(weakestFirst.map((each) => [each.subject, each]));
+}
