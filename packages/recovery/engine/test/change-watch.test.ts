@@ -3,7 +3,6 @@
 import { deriveConditions } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { duePages, followEpisodes } from '../../health/src/pages/paging.js';
-import { followUpsOf } from '../../src/report/pages/follow-ups.js';
 import { ChangeWatch } from '../src/watch/change-watch.js';
 
 function site() {
@@ -195,15 +194,4 @@ test.each([
   outages.push({ name: 'edge', outage: true, rootCause: { change, chain: [{ component: 'edge' }, { component: 'shop' }] } });
   pass(50, 3000);
   expect(notice()?.kind).toBe(kind);
-});
-
-test('the page of a regression is followed by its cause only while the program serves', () => {
-  const rootCause = { name: 'new-error', confidence: 'likely', evidence: [] };
-  const incident = { subject: 'component/shop', phase: { kind: 'escalated' }, cause: {} };
-  const turnsAt = (more) => {
-    const lead = { id: 'component/shop', kind: 'component', name: 'shop', rootCause, ...more };
-    return followUpsOf({ page: { isCorrection: true }, incident, lead }, undefined, [lead], 0).followUps.map(({ turn }) => turn);
-  };
-  expect(turnsAt({ state: 'down', outage: true })).toEqual([]);
-  expect(turnsAt({ state: 'degraded' })).toEqual(['likely-cause']);
 });

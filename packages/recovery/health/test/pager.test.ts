@@ -2,6 +2,7 @@
 import { say } from '@reknit/base/codes';
 import { enter, type HumanPage } from '@reknit/model';
 import { describe, expect, it } from 'vitest';
+import { DISK } from '../../engine/test/support/examined-programs.js';
 import { detectedIncident } from '../../engine/test/support/incidents.js';
 import { condense, emptyMemory, type JournalEntry, remember } from '../../model/src/state/journal/entries.js';
 import { conditionOf, type HealthCondition } from '../src/conditions/condition.js';
@@ -127,6 +128,20 @@ describe('an incident that needs a person', () => {
     expect(during(15, DOWN)).toHaveLength(1);
     expect([...during(60, DOWN, NEED), ...during(60, DEGRADED)]).toMatchObject([{ subject: 'component/db', resolved: true }]);
   });
+});
+
+it('follows a page that reported no outage with its cause only while the program serves', () => {
+  const cause = { kind: 'root', evidence: 'it is worse', problem: 'condition' } as const;
+  const incident = { ...ESCALATED, subject: 'component/db', cause };
+  const page = { key: 'n1-x/condition', at: 0, incident: incident.id, subject: incident.subject, text: 'it is worse' };
+  const keysAt = (condition: HealthCondition): readonly string[] =>
+    agentWith([
+      { kind: 'incident', incident },
+      { kind: 'page', page: { ...page, conditions: ['component/db'] } },
+    ])
+      .during(5, { ...condition, rootCause: DISK })
+      .map(({ key }) => key);
+  expect([keysAt(DOWN), keysAt(DEGRADED)]).toEqual([[], ['n1-x/confirmed-cause']]);
 });
 
 describe('the journal of version 0.7.0', () => {
