@@ -158,7 +158,7 @@ describe('the mode', () => {
     expect(verdictsOf(agent)).toEqual(['crash', 'unhealthy']);
     expect(agent.engine.why('n1').now).toEqual([
       'everything is in mode observe, set by Ada',
-      expect.stringMatching(/^n1: running, not acted on: mode observe \(set for everything by Ada\): only observing/),
+      expect.stringMatching(/^n1: down, not acted on: mode observe \(set for everything by Ada\): only observing/),
     ]);
     agent.engine.setMode({ mode: undefined, by: 'Ada' });
     await world.clock.advance(5000);

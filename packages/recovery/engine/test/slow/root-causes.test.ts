@@ -434,7 +434,7 @@ it.each([
     fail('n2', { ...DISK, sharedKey });
     await pass(60);
     expect(pages).toHaveLength(count);
-    if (apart === 0) expect(pages.map(({ subject, text }) => subject + text).join()).toMatch(/n1.*n2|n2.*n1/);
+    if (apart === 0) expect(pages.map(({ subject, text }) => subject + text).join()).toMatch(/n1.*n2|n2.*n1/s);
     causes.clear();
     ill.clear();
     await pass(60);

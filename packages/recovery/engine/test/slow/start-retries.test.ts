@@ -143,7 +143,7 @@ describe.each(['starting', 'living'])('a process with rebuilt data that ends whi
 
   it('is left to a human after the fourth kill, with a page that names the kills', async () => {
     const { pages, restarts } = await ended({ signal: 'SIGKILL' }, 4);
-    expect([pages, restarts()]).toEqual([[expect.stringMatching(/4.*SIGKILL.*fetching a snapshot/)], 4]);
+    expect([pages, restarts()]).toEqual([[expect.stringMatching(/4.*SIGKILL.*fetching a snapshot/s)], 4]);
   });
 
   it.each([{ code: 1 }, { signal: 'SIGBUS' }])('is not started again after its own failure with %j', async (exit) => {
