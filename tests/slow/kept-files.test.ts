@@ -32,9 +32,7 @@ test('the stop of its host is announced as an outage, hands nothing over, and is
     await world.wait(60_000);
     expect(await world.runOn('c', () => drainHost('a', BY))).toMatchObject({ ok: false });
     expect(hostsOf(fleet)).toEqual([]);
-    expect(world.pages().map(({ text }) => text)).toContainEqual(
-      expect.stringMatching(/it keeps files on its host.*--accept-loss/s),
-    );
+    expect(world.pages().map(({ text }) => text)).toContainEqual(expect.stringMatching(REASON));
     await world.apply({ kind: 'start-hosts', hosts: ['a'] });
     await fleet.until(() => hostsOf(fleet).length > 0);
     expect(hostsOf(fleet)).toEqual(['a']);
