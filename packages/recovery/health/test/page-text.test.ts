@@ -95,6 +95,11 @@ test('an error that has ceased is left out while another lasts, even if the caus
   expect(rowsOf('log', { rootCause, facts: [old] })).toEqual(['CatalogueError: come back (once, last seen 30 s ago)']);
 });
 
+test('an error from the moment of a deploy does not stand below the one that has come since', () => {
+  const facts = [error('HTTPError: 404'), error('URLError: connection refused', { at: AT - 9000 })];
+  expect(rowsOf('log', { facts })).toEqual(['HTTPError: 404 (once)']);
+});
+
 test('the error with which a process has exited stays beside newer ones', () => {
   const fatal = error('FATAL: the heap is full', { at: AT - 60_000, ...say('fact.before-exit') });
   const rows = rowsOf('log', { facts: [error('Error: cache is cold'), error('Error: no session'), fatal] });
@@ -147,6 +152,15 @@ test('an approval shows its plan and what is at risk, and offers the choice that
     'to fix   restore its verified backup:  reknit restore db',
     'more     reknit why db',
   ]);
+});
+
+test('a callee that was stopped is the step, and an offered restart is told beside the step of the cause', () => {
+  const rootCause = cause(say('cause.dependency-down', { name: 'php' }), say('fix.dependency-down'));
+  const stepFor = (held: Said) => rowsOf('to fix', { rootCause, lead: component('shop', failing(held)) });
+  expect(stepFor(say('restraint.callee-stopped', { callee: 'php' }))).toEqual(['run  reknit start php']);
+  const lead = component('shop', failing(say('restraint.callee-offered', { callee: 'php' })));
+  expect(rowsOf('Reknit', { rootCause, lead }).join()).toContain('a restart of php is offered');
+  expect(rowsOf('to fix', { lead }).join()).toContain('approve the restart of php');
 });
 
 test('the step of a notice has its own row', () => {

@@ -10,6 +10,8 @@ import { clipped, fitting, QUOTE_MAX, ROW_MAX } from './layout.js';
 
 /** Most programs retry within this time, so an error that is this much older than the newest one has ceased. */
 export const CEASED_MS: Millis = 15_000;
+/** Two errors of one request, or of one retry, are seen within this time. */
+const TOGETHER_MS: Millis = 5000;
 const ERRORS_MAX = 2;
 const FRAMES_CHARACTERS_MAX = 70;
 /** A caller repeats an error if it has this share of its words. */
@@ -76,7 +78,9 @@ export function quotedErrors(account: Recorded, now: number = Number.POSITIVE_IN
   const fatal = isFatal(first) ? [] : distinct.filter(isFatal);
   const ends = firstOfEach(distinct, ({ subject }) => subject);
   // A line without frames beside a stack trace usually only announces that trace.
-  const further = distinct.filter(({ frames }) => frames !== undefined || first.frames === undefined);
+  const further = distinct
+    .filter(({ frames }) => frames !== undefined || first.frames === undefined)
+    .filter(({ at }) => first.at - at <= TOGETHER_MS);
   return [...new Set([first, ...fatal.slice(0, 1), ...ends, ...further])].slice(0, ERRORS_MAX);
 }
 
