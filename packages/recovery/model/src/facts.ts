@@ -220,7 +220,7 @@ export interface Facts extends ContextFacts {
   readonly plannedStop: PlannedStop | undefined;
 }
 
-export const NO_CONTEXT_FACTS: ContextFacts = {
+const NO_CONTEXT_FACTS: ContextFacts = {
   signals: [],
   neighbours: [],
   reach: [],

@@ -12,7 +12,7 @@ import { type ClockSignal, MONOTONIC_CLOCK } from '@reknit/model';
 /** A slewed clock runs up to 0.05 % fast or slow, which is 30 ms in this time. */
 const STEP_WINDOW_MS: Millis = 60_000;
 /** This is far beyond slewing and the error of a reading over a network. Leases and certificates count in seconds. */
-export const CLOCK_OFF_MS: Millis = 500;
+const CLOCK_OFF_MS: Millis = 500;
 /** The window keeps one reading a second. Readings that come faster are thinned. */
 const READINGS_MAX = 60;
 

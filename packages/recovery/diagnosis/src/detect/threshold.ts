@@ -113,7 +113,7 @@ const asComparison = (text: string | undefined): Comparison | undefined =>
   text !== undefined && isComparison(text) ? text : undefined;
 const isComparison = (text: string): text is Comparison => Object.hasOwn(COMPARE, text);
 
-export function describeThreshold({ metric, labels, comparison, limit, asRate, forMs }: Threshold): string {
+function describeThreshold({ metric, labels, comparison, limit, asRate, forMs }: Threshold): string {
   const carried = Object.entries(labels).map(([name, value]) => `${name}="${value}"`);
   const series = carried.length === 0 ? metric : `${metric}{${carried.join(',')}}`;
   const left = asRate ? `rate(${series})` : series;
