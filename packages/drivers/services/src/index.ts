@@ -1,4 +1,5 @@
-export { examineOwned, type OwnedFinding } from './examine-owned.js';
+export { examineOwned } from './examine-owned.js';
+export { factsOfLook } from './look-facts.js';
 export { OwnedDriver } from './owned-driver.js';
 export { ownedSecretsOf } from './owned-secrets.js';
 export { componentCalled } from './real-names.js';

@@ -2,10 +2,10 @@
 
 import { judgeSubject, type SubjectFacts } from '@reknit/health';
 import { componentFor } from '@reknit/host/agent';
-import { type Examination, type RootCause, sayExit } from '@reknit/model';
+import type { Examination, RootCause } from '@reknit/model';
 import { createOwners, discover, type FoundService, type Lack, type Owner, type Owners, type ServiceState } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
-import { commandForOutput, examineOwned, type OwnedFinding } from '@reknit/services';
+import { commandForOutput, examineOwned, factsOfLook } from '@reknit/services';
 import { templateComponent } from './declaration.js';
 import { lacksOf, requireOwner } from './lacks.js';
 
@@ -57,33 +57,6 @@ function isSuspect(state: ServiceState, { processes }: Runtime): boolean {
   );
 }
 
-/** Describes a service as an agent would know it. One look has no incident, so it names a failure itself. */
-function factsOf(
-  subject: string,
-  state: ServiceState,
-  finding: OwnedFinding | undefined,
-  loop: string | undefined,
-): SubjectFacts {
-  const { phase, end, health } = state;
-  const { report, symptom } = finding ?? {};
-  const common = { subject, now: Date.now(), isProbed: health !== undefined };
-  if (symptom !== undefined && phase !== 'restarting') return { ...common, phase: 'living', symptom };
-  if (report?.state === 'finished') return { ...common, phase: 'finished' };
-  if (report === undefined || report.state === 'running') {
-    if (health?.status === 'starting')
-      return { ...common, phase: 'starting', detail: { text: 'its health check has not passed yet' } };
-    return { ...common, phase: 'living', symptom: health?.status === 'unhealthy' ? 'its health check fails' : undefined };
-  }
-  const isStopped = report.state === 'stopped' || report.state === 'missing';
-  // Without the journal, a start that has timed out looks like a stop that has.
-  const ofStop =
-    end?.reason === 'unknown' && end.detail !== undefined ? `its start or its stop has failed (${end.detail})` : undefined;
-  const ofRestart = end?.reason === 'failure' ? `it keeps crashing: ${sayExit(end.exit).text}` : loop;
-  const ofEnd = report.state === 'failed' ? report.reason : undefined;
-  const failure = isStopped ? ofStop : phase === 'restarting' ? ofRestart : ofEnd;
-  return { ...common, phase: isStopped ? 'parked' : 'held', owner: { ...report, failure } };
-}
-
 /** Puts the judge's answer into the documented words of `--json`, which also tell whether there is a process or a health check. */
 function wordsFor(facts: SubjectFacts): Pick<LookedService, 'state' | 'reason'> {
   const { state, reason } = judgeSubject(facts).health;
@@ -124,7 +97,7 @@ export async function lookAtMachine(
     const state = states[index]!;
     if (state instanceof Error) return { ...service, state: 'unknown', reason: state.message };
     const finding = findings.find(({ component }) => component === service.component);
-    const verdict = wordsFor(factsOf(service.component, state, finding, symptoms.get(service.component)));
+    const verdict = wordsFor(factsOfLook(service.component, state, finding, symptoms.get(service.component)));
     const details = {
       rootCause: finding?.examination?.rootCause,
       facts: finding?.examination?.facts,
