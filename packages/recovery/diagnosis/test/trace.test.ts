@@ -202,3 +202,13 @@ test.each([
   const { cause, chain } = await trace({ a: failing([calls('b')]), b, c: failing([], undefined, { state: 'passing' }) });
   expect([cause?.name, chain?.at(-1)]).toEqual(['network-fault', root]);
 });
+
+test.each([
+  [true, 'network-fault'],
+  [false, undefined],
+])('a refusal is put down to the network only if the callee is not under repair: serving %s', async (isServing, name) => {
+  const places = [placeOf('a'), placeOf('b', { isServing })];
+  const ask = async () => failing([], undefined, { state: 'passing', upMs: 60_000 });
+  const { cause } = await traceFailure({ ...failing([calls('b', 'refused')]), place: places[0]! }, 5000, { places, ask });
+  expect(cause?.name).toBe(name);
+});

@@ -165,8 +165,8 @@ export function faultBetween({ caller, lead, callee }: Link, agoMs: Millis): Roo
   const ends = { from: caller.place.host, to: callee.place.host };
   if (lead.sign === 'refused' && isLoopbackOnly && ends.from !== ends.to)
     return likely('not-listening', say('cause.not-listening.loopback'), say('fix.not-listening.loopback'));
-  // A callee that has just been started may have refused the connection itself.
-  if (lead.sign !== 'lost' && (lead.sign !== 'refused' || upMs < agoMs)) return undefined;
+  // A callee that has just been started, or is under repair, may have refused the connection itself.
+  if (lead.sign !== 'lost' && (lead.sign !== 'refused' || upMs < agoMs || !callee.place.isServing)) return undefined;
   if (lead.isDroppedHere) {
     const unsent = say('cause.network-fault.outgoing', { from: ends.from, instance: nameOf(callee) });
     return { ...likely('network-fault', unsent, say('fix.network-fault.outgoing', { from: ends.from })), location: 'host' };
