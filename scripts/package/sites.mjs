@@ -1,6 +1,6 @@
 // Builds the two sites for browsers with Vite: packages/NAME/src/index.html becomes packages/NAME/dist/site, a flat directory of
 // index.html, app.js, app.css and images. A site is skipped if none of the files that went into it has changed.
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -14,6 +14,21 @@ const readStamp = (name) => (existsSync(stampOf(name)) ? JSON.parse(readFileSync
 const classicScript = {
   name: 'classic script',
   transformIndexHtml: { order: 'post', handler: (html) => html.replace('type="module"', 'defer').replaceAll(' crossorigin', '') },
+};
+
+const sourceOfLines = (lines) => `${JSON.stringify(lines.join('\n'))}.split('\\n')`;
+
+/** A list of all codes and a list of all texts compress better than pairs of them. */
+const codesApart = {
+  name: 'codes apart',
+  async load(id) {
+    if (!id.endsWith('/base/src/codes/texts.ts')) return undefined;
+    const { runnerImport } = await import('vite');
+    const { TEXTS } = (await runnerImport(id)).module;
+    const codes = Object.keys(TEXTS).sort();
+    return `const texts = ${sourceOfLines(codes.map((code) => TEXTS[code]))};
+      export const TEXTS = Object.fromEntries(${sourceOfLines(codes)}.map((code, at) => [code, texts[at]]));`;
+  },
 };
 
 /**
@@ -32,7 +47,7 @@ const codesOnce = {
       .sort()
       .map((code) => CHINESE_CODES[code].replace(placeholder, (name) => `{${TEXTS[code].match(placeholder).indexOf(name)}}`));
     return `import { TEXTS } from '@reknit/base/codes';
-      const texts = ${JSON.stringify(texts.join('\n'))}.split('\\n');
+      const texts = ${sourceOfLines(texts)};
       const named = (code, text) => text.replace(${placeholder}, (at) => TEXTS[code].match(${placeholder})[at.slice(1, -1)]);
       export const CHINESE_CODES = Object.fromEntries(Object.keys(TEXTS).sort().map((code, at) => [code, named(code, texts[at])]));`;
   },
@@ -42,7 +57,16 @@ const codesOnce = {
 function describeInputs(name, modules) {
   const home = join('packages', name, 'src');
   const own = readdirSync(join(root, home), { recursive: true, encoding: 'utf8' }).map((file) => join(home, file));
-  return [...own.sort(), ...modules, 'packages/dashboard/src/tokens.css', 'scripts/package/sites.mjs', 'package-lock.json']
+  // The texts of the codes are read by a plugin, so they are not among the modules.
+  const texts = globSync('packages/base/src/{codes/texts,generated}/*', { cwd: root });
+  return [
+    ...own.sort(),
+    ...texts.sort(),
+    ...modules,
+    'packages/dashboard/src/tokens.css',
+    'scripts/package/sites.mjs',
+    'package-lock.json',
+  ]
     .map((file) => {
       const stat = statSync(join(root, file), { throwIfNoEntry: false });
       return `${file} ${stat?.size} ${stat?.mtimeMs}`;
@@ -61,7 +85,7 @@ async function buildSite(name) {
     root: join(root, 'packages', name, 'src'),
     base: './',
     logLevel: 'warn',
-    plugins: [classicScript, codesOnce],
+    plugins: [classicScript, codesApart, codesOnce],
     resolve: { conditions: ['source', 'browser', 'module'] },
     oxc: { jsx: { runtime: 'automatic', importSource: 'preact', development: false } },
     build: {
