@@ -35,7 +35,7 @@ const mutant = (
 /** The guard against a restored store would also hide most of these faults. */
 const WITHOUT_SECOND_GUARD = {
   file: 'packages/recovery/fleet/src/placement/hold-promises.ts',
-  find: "['serving', 'impaired', 'starting', 'failing']",
+  find: "['running', 'degraded', 'starting', 'down', 'unknown']",
   replace: '[]',
 };
 
