@@ -412,6 +412,8 @@ describe('rounds', () => {
     expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual([
       'choose-copy',
       ...SENT_FOR_DATABASE_BACKUPS,
+      // Only a command of 0.7.0 sends this name, which has the same handler.
+      'restore-database-from',
       'use-nodes',
       'start-successor',
       'change-roster',

@@ -5,7 +5,7 @@ import type { PlaceFault } from './world.js';
 export const PLACE_FAULTS: readonly PlaceFault[] = ['remove', 'swap', 'fill', 'damage'];
 
 /** No round draws these commands. tests/slow/database-backup.test.ts checks that its scenario sends them. */
-export const SENT_FOR_DATABASE_BACKUPS = ['restore-database', 'restore-database-from'] as const;
+export const SENT_FOR_DATABASE_BACKUPS = ['restore-database'] as const;
 
 export interface BackedUpWorld {
   now(): number;
