@@ -89,9 +89,11 @@ test.skipIf(RELEASED === undefined)(
     await client.put('first', 'by the older version');
     const processes = bench.processes();
     expectFailure(await bench.command('upgrade'), 1, /beside one before 0.7.0/);
+    expectFailure(await bench.command('upgrade', 'finish'), 1, /beside one before 0.7.0/);
     expect(bench.processes()).toEqual(processes);
 
     await expectCleanStop(old);
+    expectFailure(await bench.command('upgrade'), 3, /nothing was upgraded.*reknit up/s);
     const up = await bench.begin();
     await expectLevel(endpoints, newestLevel(), newestLevel());
     await expectSnapshotOf(1);

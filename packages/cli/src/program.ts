@@ -153,8 +153,8 @@ function addHelp(program: ReknitCommand): void {
     });
 }
 
-/** Compose and pm2 have these names for `status`. */
-const LISTING_COMMANDS: readonly string[] = ['ps', 'ls', 'list'];
+/** Other words that people type for a command, for example because Compose or pm2 has them. */
+const SYNONYMS: Readonly<Record<string, readonly string[]>> = { status: ['ps', 'ls', 'list'], recreate: ['replace'] };
 
 function unknownCommand(program: Command, name: string): never {
   const known = program
@@ -162,7 +162,7 @@ function unknownCommand(program: Command, name: string): never {
     .visibleCommands(program)
     .map((command) => command.name());
   if (known.length === 0) return program.error(`"${program.name()}" has no command "${name}"`);
-  const meant = LISTING_COMMANDS.includes(name) && known.includes('up') ? 'status' : undefined;
+  const meant = known.includes('up') ? known.find((each) => SYNONYMS[each]?.includes(name)) : undefined;
   const near = meant ?? closestWord(name, known) ?? known.find((other) => other.startsWith(name));
   const hint = near === undefined ? `there are ${known.join(', ')}` : `did you mean "${near}"?`;
   return program.error(`unknown command "${name}"; ${hint}`);

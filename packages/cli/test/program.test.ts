@@ -74,6 +74,9 @@ test('an unknown command is a usage error with a suggestion where one is near', 
   expect(await runProgram(['ps'])).toBe(2);
   expect(errors).toBe('reknit: unknown command "ps"; did you mean "status"?\n');
   errors = '';
+  await runProgram(['replace']);
+  expect(errors).toMatch(/did you mean "recreate"/);
+  errors = '';
   expect(await runProgram(['xyzzy'])).toBe(2);
   expect(errors).toMatch(/^reknit: unknown command "xyzzy"; there are up, down, status, logs, .*\n$/);
 });

@@ -37,7 +37,7 @@ export function addUpgrade(program: ReknitCommand): void {
     .command('upgrade')
     .summary('Upgrade Reknit on this machine, or one host at a time')
     .description(
-      'Upgrades a single machine to the version of this command, without restarting its programs. In a fleet it guides a rolling upgrade, followers first. Before each host it checks that all members are healthy and have the same data, and moves the leadership away. If nothing runs, it prints this help.',
+      'Upgrades a single machine to the version of this command, without restarting its programs. In a fleet it guides a rolling upgrade, followers first. Before each host it checks that all members are healthy and have the same data, and moves the leadership away. Where there is no deployment, it prints this help.',
     )
     .argument('[word]')
     .option('--run <command>', 'a shell command that restarts one host with the other version; it gets $HOST and $ADDRESS')

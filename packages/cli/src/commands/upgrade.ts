@@ -28,6 +28,13 @@ import { ownVersion } from '../version.js';
 export async function isAnythingToUpgrade(): Promise<boolean> {
   if (singleMachine() !== undefined || (await hasMembers())) return true;
   await requireFloor();
+  const dataDir = attempt(() => findCluster(undefined))?.dataDir;
+  if (dataDir !== undefined && !(await isAgentRunning(dataDir)))
+    throw new OperationError(
+      `nothing runs in ${dataDir}, so nothing was upgraded`,
+      'start it with  reknit up  of this version, which opens the data of every older one',
+      'unreachable',
+    );
   return false;
 }
 

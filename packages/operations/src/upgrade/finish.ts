@@ -9,6 +9,7 @@ import { currentEndpoints } from '../cluster/store/members.js';
 import { withClient } from '../cluster/store/reconfigure.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';
 import { sleep } from '../common/sleep.js';
+import { whyNoRollingUpgrade } from './floor.js';
 
 const CALL_TIMEOUT_MS = 5000;
 /** Members that were started a moment ago have yet to hear of each other. */
@@ -33,6 +34,9 @@ export async function finishUpgrade(options: { readonly endpoints?: string }): P
   const before = Math.min(members?.before ?? Number.POSITIVE_INFINITY, agents?.level ?? Number.POSITIVE_INFINITY);
   const level = members?.level ?? agents?.upgrade?.to ?? agents?.level;
   if (level === undefined) throw noStore();
+  // Only members from before 0.7.0 finish below the floor.
+  const refusal = whyNoRollingUpgrade({ level, known: [level] });
+  if (refusal !== undefined) throw refusal;
   return { before, level };
 }
 

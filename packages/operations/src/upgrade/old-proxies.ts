@@ -26,6 +26,6 @@ export async function requireRecentProxies(dataDir: string | undefined): Promise
   if (old.length === 0) return;
   throw new OperationError(
     `this version cannot run beside ${old.join(', ')}, which a version before 0.7.0 has started`,
-    `run  ${old.map((subject) => `reknit restart ${subject}`).join(' && ')}  on this host, which ends the open connections; then upgrade again`,
+    `run  ${old.map((subject) => `reknit restart ${subject}`).join(' && ')}  on this host, which ends the open connections and refuses new ones for a moment; then upgrade again`,
   );
 }
