@@ -146,6 +146,7 @@ export const CAUSE_TEXTS = {
   'fix.dependency-down.component': 'repair {name} first; see  reknit why {name}',
   'fix.dependency-down.errors': 'look at the log and the limits of that service',
   'fix.dependency-down.serves': 'check the address that is used for {name}, the network, and its last change in  reknit history',
+  'fix.dependency-down.stopped': 'run  reknit start {name}',
   'fix.dependency-slow': 'find out what slows that service',
   'fix.dependency-slow.component': 'find out what slows {name}; see  reknit why {name}',
   'fix.descriptors-exhausted': 'close what it leaks, or raise limits.files',

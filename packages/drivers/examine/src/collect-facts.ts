@@ -123,6 +123,9 @@ export class FactCollection {
     const [mounts, descriptors] = [mountsOf(view), descriptorsOf(this.#pids)];
     recorder.habits.noteProcesses(this.#pids, descriptors);
     if (recorder.habits.kind === 'proxy') this.#add({ isProxy: true });
+    // If its sockets are not read in time, the addresses in its errors must still lead to the instances that listen there.
+    const { listens, configured: declared } = recorder.habits;
+    this.#add({ traffic: { machine: machineId(), listens, isLoopbackOnly: false, declared, resolved: {} } });
     recorder.followLogs(view, view.owned === undefined ? mounts : readMounts());
     this.#noteProbe();
     const process = this.#step(

@@ -23,6 +23,7 @@ export const COMPLAINT = v.object({
   subject: text,
   link: text,
   agoMs: time,
+  isInDoubt: v.optional(v.boolean()),
 });
 
 export const FALL_BACK_REPORT = v.object({

@@ -12,6 +12,8 @@ import type { Supervisor } from './supervisor.js';
 
 /** A report has one for each instance that is complained about. This keeps it small if hundreds fail. */
 const COMPLAINTS_MAX = 64;
+/** A host reports every second. In an older report the caller may have recovered. */
+const REPORT_FRESH_MS: Millis = 3000;
 
 type ComplaintsOptions = Pick<EngineOptions, 'health' | 'rollout'>;
 
@@ -34,7 +36,9 @@ export class Complaints implements ComplaintSource {
     this.#own = [...strongestOf(own).values()].slice(0, COMPLAINTS_MAX);
     const others = (this.#options.health?.fleet?.hosts() ?? [])
       .filter(isReporting)
-      .flatMap(({ report: { complaints = [] }, ageMs }) => complaints.map((each) => ({ ...each, agoMs: each.agoMs + ageMs })));
+      .flatMap(({ report: { complaints = [] }, ageMs }) =>
+        complaints.map((each) => ({ ...each, agoMs: each.agoMs + ageMs, ...(ageMs > REPORT_FRESH_MS && { isInDoubt: true }) })),
+      );
     this.#received = strongestOf([...this.#own, ...others]);
   }
 
@@ -58,7 +62,9 @@ export class Complaints implements ComplaintSource {
     if (state?.kind !== 'living') return false;
     const policy = host.policy(subject);
     if (!allowsTrials(policy) || policy.oneShot || policy.restart === 'never' || policy.mode === 'observe') return false;
-    return !host.driver.traffic(subject)?.holdsData && isDueForTrial({ servingMs: host.stamp() - state.since, agoMs });
+    if (host.driver.traffic(subject)?.holdsData) return false;
+    const hasNewSettings = host.examinations?.hasNewSettings(subject) === true;
+    return isDueForTrial({ servingMs: host.stamp() - state.since, agoMs, hasNewSettings });
   }
 
   #raisedBy({ subject, process, incident, handedOver }: Supervisor): Complaint | undefined {
@@ -72,14 +78,21 @@ export class Complaints implements ComplaintSource {
     return complaintOf({ subject, chain, onset, failsProbe: bad.some(({ kind }) => kind === 'probe') }, host.stamp());
   }
 
+  /** A probe counts as failing until it has passed twice, which is too late to call a restart off. */
+  #passesAgain(caller: string): boolean {
+    return badAmong(this.#host.signals(caller)).every((signal) => signal.kind === 'probe' && signal.outcome === 'good');
+  }
+
   #asOfNow(complaint: Complaint): Complaint {
-    return { ...complaint, agoMs: Math.round(complaint.agoMs + this.#host.stamp() - this.#reviewedAt) };
+    const agoMs = Math.round(complaint.agoMs + this.#host.stamp() - this.#reviewedAt);
+    const isInDoubt = this.#own.includes(complaint) && this.#passesAgain(complaint.caller);
+    return { ...complaint, agoMs, ...(isInDoubt && { isInDoubt }) };
   }
 }
 
-/** Keeps one complaint about each instance: a firm one if there is any, and of those the newest failure. */
+/** Keeps one complaint about each instance: a firm one if there is any, of those one without doubt, and then the newest failure. */
 function strongestOf(complaints: readonly Complaint[]): ReadonlyMap<string, Complaint> {
-  const isFirm = ({ link }: Complaint): number => Number(link === 'firm');
-  const weakestFirst = complaints.toSorted((a, b) => isFirm(a) - isFirm(b) || b.agoMs - a.agoMs);
+  const weightOf = ({ link, isInDoubt }: Complaint): number => 2 * Number(link === 'firm') + Number(!isInDoubt);
+  const weakestFirst = complaints.toSorted((a, b) => weightOf(a) - weightOf(b) || b.agoMs - a.agoMs);
   return new Map(weakestFirst.map((each) => [each.subject, each]));
 }

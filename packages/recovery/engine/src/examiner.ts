@@ -67,6 +67,7 @@ export class Examiner implements Examinations {
   readonly #failures: WeakMap<Supervisor, Failure> = new WeakMap();
   readonly #awaitingTurn: WeakSet<Supervisor> = new WeakSet();
   readonly #serving: WeakMap<Supervisor, { askedAt: number; facts?: readonly BaseFact[] | undefined }> = new WeakMap();
+  readonly #withNewSettings: WeakMap<Supervisor, ProcessIdentity | undefined> = new WeakMap();
   #reviewedAt = 0;
 
   constructor(host: HostContext, send: (subject: string, input: Input) => void) {
@@ -212,7 +213,9 @@ export class Examiner implements Examinations {
     const isFailing = !isLiving || (this.#hasFailingProcess(supervisor) && this.#onlyComplaint(subject) === undefined);
     if (latest?.outlook !== undefined && isFailing)
       return { ...latest, facts, outlook: { ...latest.outlook, signs: { ...latest.outlook.signs, troubleMs: now - onset } } };
+    const { process } = supervisor;
     const fresh = isLiving ? await this.#ask(subject, { onset: now - agoMs, caller }) : undefined;
+    if (fresh?.hasNewSettings) this.#withNewSettings.set(supervisor, process);
     return fresh && latest?.rootCause && now - latest.at < REMEMBERED_MS ? { rootCause: latest.rootCause, ...fresh } : fresh;
   }
 
@@ -264,6 +267,11 @@ export class Examiner implements Examinations {
     const failure = this.#failureOf(subject);
     if (failure === undefined || failure.answered >= failure.topic.first) return undefined;
     return failure.answered === 0 ? 'first' : 'newer';
+  }
+
+  hasNewSettings(subject: string): boolean {
+    const supervisor = this.#host.supervisors.get(subject);
+    return supervisor?.process !== undefined && sameProcess(this.#withNewSettings.get(supervisor), supervisor.process);
   }
 
   outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined {
@@ -324,7 +332,9 @@ function unrefutedCause(
   if (!isPartial || found?.topic !== topic || at - found.at >= UNREFUTED_MS) return undefined;
   // A kill says nothing about the next exit.
   if (known === undefined || known.name === 'signalled' || rootCause?.confidence === 'confirmed') return undefined;
-  return isSpecific(rootCause) ? undefined : known;
+  // Of two unknown errors the newer one tells why it fails now.
+  const isNewerError = known.name === 'new-error' && rootCause?.name === 'new-error';
+  return isSpecific(rootCause) || isNewerError ? undefined : known;
 }
 
 /** A process that has just been restarted has not met its fault yet. That must not shift the blame to whatever it calls. */
@@ -332,7 +342,8 @@ function moreTelling(before: Examination | undefined, latest: Examination): Exam
   // A kill says nothing about the next process.
   if (before?.rootCause?.name === 'signalled') return latest;
   const isHidden = latest.rootCause === undefined || latest.outlook === undefined;
-  return isHidden && before?.outlook?.signs.ownCause !== undefined && latest.at - before.at < RESTART_MS ? before : latest;
+  const isOwn = before?.outlook?.signs.ownCause !== undefined || before?.rootCause?.name === 'credentials-rejected';
+  return isHidden && isOwn && latest.at - before.at < RESTART_MS ? before : latest;
 }
 
 /** A driver that throws must not disturb the repair. */

@@ -112,6 +112,8 @@ export interface Examinations {
   /** Says whether an examination of its incident is still due: the `first` of this failure, or a `newer` one. */
   awaited(subject: string): 'first' | 'newer' | undefined;
   outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined;
+  /** Whether an examination for a caller has found that its settings were changed after its present process had started. */
+  hasNewSettings(subject: string): boolean;
   /** Between two processes, those of the last one still count. */
   findings(subject: string, process: ProcessIdentity | undefined): Findings | undefined;
 }

@@ -114,7 +114,10 @@ export class Tracer implements Tracing {
     const places = this.#places();
     const place = places.find((each) => each.subject === subject);
     const own = place && testimonyOf(examination, place, places);
-    if (place === undefined || own === undefined) return { cause: undefined, isPartial: true, isImplicated: false, troubled: [] };
+    if (place === undefined || own === undefined) {
+      const stopped = places.filter(({ isStopped }) => isStopped).map((each) => each.subject);
+      return { cause: undefined, isPartial: true, isImplicated: false, troubled: [], stopped };
+    }
     const deadline = host.stamp() + TRACE_MS_MAX;
     let isPartial = own.signs.isPartial === true;
     const heard: BaseFact[] = [];
@@ -155,7 +158,8 @@ export class Tracer implements Tracing {
   }
 
   #ask(place: ReportedPlace, question: Question): Promise<Testimony> {
-    const { clock } = this.#options.host.runtime;
+    const { host, name } = this.#options;
+    const { clock } = host.runtime;
     for (const [key, { until }] of this.#answers) if (until <= clock.now()) this.#answers.delete(key);
     const key = `${place.subject} ${place.host} ${question.about ?? question.caller}`;
     const shared = this.#answers.get(key);
@@ -163,8 +167,10 @@ export class Tracer implements Tracing {
     const testimony = new Promise<Testimony>((resolve) => {
       const giveUp = (): void => {
         // Its host may have been found lost during the wait.
-        const latest = this.#places().find(({ subject, host }) => subject === place.subject && host === place.host);
-        resolve(fromReport(latest ?? place, say('term.no-answer', { host: place.host })));
+        const latest = this.#places().find((each) => each.subject === place.subject && each.host === place.host);
+        // A late examination must not withdraw the complaint about it.
+        const takesTrial = place.host === name ? host.complaints?.takesTrial(place.subject, question.agoMs) : undefined;
+        resolve({ ...fromReport(latest ?? place, say('term.no-answer', { host: place.host })), takesTrial });
       };
       const timer = clock.after(ANSWER_MS_MAX, giveUp);
       void this.#fetch(place, question)

@@ -2,10 +2,13 @@
 import type { Millis } from '@reknit/base';
 import type { Name, OpenSet } from './report-fields.js';
 
-/** `firm`: the errors or sockets of each caller point to its callee. `weak`: they only fail at the same time. */
+/**
+ * `firm`: the errors or sockets of each caller point to its callee, or a proxy passes on the errors of its only upstream.
+ * `weak`: they only fail at the same time.
+ */
 export type LinkStrength = OpenSet<'firm' | 'weak'>;
 
-/** The supervised program behind a failing one that calls no other on the way to the root. */
+/** The supervised program behind a failing one that calls no other on the way to the root. A database is one only while it is stopped. */
 export interface LastProgram {
   readonly subject: string;
   readonly component: string;
@@ -18,6 +21,8 @@ export interface LastProgram {
    * - `unproven`: the requests do not reach it, or it is only one of several upstreams of a proxy.
    */
   readonly state: 'stopped' | 'failing' | 'erring' | 'named' | 'unproven';
+  /** All instances of its component were stopped on request. */
+  readonly isWhollyStopped?: boolean | undefined;
   /** Its agent would take a complaint about its present process. */
   readonly takesTrial: boolean;
 }
@@ -39,4 +44,6 @@ export interface Complaint {
   readonly link: LinkStrength;
   /** How long ago the caller was last well. */
   readonly agoMs: Millis;
+  /** The caller may be served again: its newest probe has passed, or the report of its host is late. */
+  readonly isInDoubt?: boolean | undefined;
 }

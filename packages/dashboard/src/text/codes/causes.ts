@@ -160,6 +160,7 @@ export const CAUSES = {
   'fix.dependency-down': '启动该服务，或修正其地址和防火墙',
   'fix.dependency-down.component': '先修复 {name}；参见  reknit why {name}',
   'fix.dependency-down.errors': '查看该服务的日志和限额',
+  'fix.dependency-down.stopped': '运行  reknit start {name}',
   'fix.dependency-down.serves': '检查访问 {name} 所用的地址、网络，以及它最近的变更：  reknit history',
   'fix.dependency-slow': '查明该服务变慢的原因',
   'fix.dependency-slow.component': '查明 {name} 变慢的原因；参见  reknit why {name}',

@@ -1,68 +1,10 @@
 // Who is restarted when n1 calls n2, and n2 calls n3.
 
-import type { CallSigns, Examination, Policy, RootCause, Signs } from '@reknit/model';
+import type { RootCause } from '@reknit/model';
 import { describe, expect, it } from 'vitest';
+import { BUG, chain, type Options } from '../support/chain-of-programs.js';
+import { failing } from '../support/components.js';
 import { LEAK, site } from '../support/examined-programs.js';
-
-const BUG: RootCause = { ...LEAK, name: 'new-error', summary: 'a new error: TypeError', confidence: 'likely' };
-
-interface Options {
-  readonly policies?: Readonly<Record<string, Partial<Policy>>>;
-  /** Without it nothing in n1 points to n2. */
-  readonly sign?: CallSigns['sign'];
-}
-
-/** The probe of n1 fails from now on. Nothing is cured by a restart, unless the test says so. */
-async function chain({ policies = {}, sign }: Options) {
-  const made = await site({
-    restartCures: false,
-    probeEveryMs: 1000,
-    callees: { n1: 'n2', n2: 'n3' },
-    policy: (subject) => policies[subject] ?? {},
-  });
-  await made.pass(30);
-  const { clock } = made.world;
-  const wellUntil = clock.wall();
-  /** What the examinations find beside their defaults. */
-  const shown = {
-    calls: { n1: { sign } } as Record<string, Partial<CallSigns & { address: string }>>,
-    signs: {} as Record<string, Partial<Signs>>,
-    rest: {} as Record<string, Partial<Examination>>,
-  };
-  for (const subject of ['n1', 'n2', 'n3'])
-    made.more.set(subject, () => {
-      const { signs, calls } = made.outlookOf(subject);
-      const causeSeenMs = made.causes.has(subject) ? 0 : undefined;
-      return {
-        outlook: {
-          signs: { ...signs, causeSeenMs, troubleMs: clock.wall() - wellUntil, ...shown.signs[subject] },
-          calls: calls.map((call) => ({ ...call, sign: undefined, ...shown.calls[subject] })),
-          words: [],
-        },
-        ...(made.ill.has(subject) && { answersBadly: true }),
-        ...shown.rest[subject],
-      };
-    });
-  const statusOf = (subject: string) => made.agent.engine.status().subjects.find((each) => each.subject === subject)!;
-  made.fail('n1');
-  return {
-    ...made,
-    ...shown,
-    heldBy: (subject: string) => statusOf(subject).coded?.heldBy?.map(({ code }) => code) ?? [],
-    restartsOf: (subject: string) => made.restarted().filter((each) => each === subject).length,
-    approve(subject: string) {
-      const { id, phase } = made.agent.engine.incident(statusOf(subject).incident!)!;
-      return made.agent.engine.approve(id, { by: 'Ada', fingerprint: phase.fingerprint });
-    },
-    curedByRestartOf(subject: string) {
-      made.world.onStart = (started) => {
-        if (started !== subject) return;
-        made.ill.clear();
-        made.causes.clear();
-      };
-    },
-  };
-}
 
 describe.each([
   ['declared', ['n2']],
@@ -160,6 +102,29 @@ describe('the trial of a callee that passes its probe', () => {
     expect(restarted()).toEqual([]);
   });
 
+  it('is repeated within a minute if its settings have changed', async () => {
+    const { pass, restarted, rest } = await chain({ sign: 'named' });
+    await pass(70);
+    rest.n2 = { hasNewSettings: true };
+    await pass(20);
+    expect(restarted()).toEqual(['n2', 'n2']);
+  });
+
+  it('waits while the newest probe of the caller has passed', async () => {
+    const { pass, restarted, skills, world, agent } = await chain({ sign: 'named' });
+    let outcome = 'bad';
+    const signals = (subject: string) => (subject === 'n1' ? [{ ...failing(world.clock.wall()), outcome }] : []);
+    Object.assign(skills, { signals });
+    agent.engine.pause({ subject: 'n2', forMs: 30_000, by: 'Ada' });
+    await pass(29.9);
+    outcome = 'good';
+    await pass(10);
+    expect(restarted()).toEqual([]);
+    outcome = 'bad';
+    await pass(5);
+    expect(restarted()).toEqual(['n2']);
+  });
+
   it('is not made if the packets of the caller do not reach it', async () => {
     const { pass, restarted, heldBy } = await chain({ sign: 'lost' });
     await pass(120);
@@ -179,6 +144,44 @@ describe('the trial of a callee that passes its probe', () => {
     Object.assign(skills, { signals: (subject: string) => (subject === 'n1' ? [{ ...line, at: world.clock.wall() }] : []) });
     await pass(60);
     expect([restarted(), heldBy('n2')]).toEqual([[], ['restraint.offered']]);
+  });
+});
+
+describe('a database that was stopped on request', () => {
+  /** n3 is the database, and the errors of n2 name it. */
+  async function stopped(probeOfCaller: 'fails' | 'passes') {
+    const made = await chain({ sign: 'named', policies: { n3: { state: 'volatile' } } });
+    made.ill.clear();
+    await made.pass(35);
+    void made.agent.engine.plannedStop('n3', 7_200_000, 'Ada');
+    await made.pass(1);
+    made.calls.n2 = { sign: 'refused' };
+    made.causes.set('n2', BUG);
+    made.fail('n1');
+    if (probeOfCaller === 'fails') made.fail('n2');
+    return made;
+  }
+
+  it.each(['fails', 'passes'] as const)(
+    'is named, and no restart is made or offered, if the probe of its caller %s',
+    async (probe) => {
+      const { pass, restarted, heldBy, pages } = await stopped(probe);
+      await pass(330);
+      const held = ['restraint.callee-stopped'];
+      expect([restarted(), heldBy('n1'), heldBy('n2')]).toEqual([[], held, probe === 'fails' ? held : []]);
+      expect(pages.at(-1)?.text).toMatch(/stopped by Ada.*reknit start n3/s);
+    },
+  );
+
+  it('gives its caller 15 s to reconnect once it is started, and the program in front longer', async () => {
+    const { pass, restarted, agent, calls } = await stopped('fails');
+    await pass(930);
+    calls.n2 = { sign: 'named' };
+    void agent.engine.restart('n3', { by: 'Ada' });
+    await pass(14);
+    expect(restarted()).toEqual(['n3']);
+    await pass(16);
+    expect(restarted()).toEqual(['n3', 'n2']);
   });
 });
 

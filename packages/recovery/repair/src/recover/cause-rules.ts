@@ -16,7 +16,7 @@ export const WITHHELD_MS_MAX: Millis = 15 * 60_000;
 const TRIAL_FIRST_MS: Millis = 30_000;
 export const TRIAL_CAP_MS: Millis = 5 * 60_000;
 /** News shorten the pause to this share. It is not zero, because a program may rewrite its own settings at each start. */
-const EARLY_SHARE = 0.1;
+export const EARLY_SHARE = 0.1;
 /** A process that recovers by itself once the cause is gone shows that by the next examination. */
 const NEXT_EXAMINATION_MS: Millis = 2000;
 

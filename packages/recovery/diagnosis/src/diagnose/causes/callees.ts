@@ -3,6 +3,7 @@ import { type Message, say } from '@reknit/base/codes';
 import { anyOf, type Finding, says } from './cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError, PeerFacts } from './facts.js';
 import { addressesIn, portOf } from './log/mentions.js';
+import { isRelayed } from './log/relayed.js';
 
 export interface Callee {
   /** Words such as "its dependency api". */
@@ -13,6 +14,8 @@ export interface Callee {
 }
 
 interface Protocol {
+  /** That of its usual server. */
+  readonly name?: string;
   /** What its servers and client libraries say. */
   readonly words: RegExp;
   readonly ports: readonly number[];
@@ -23,6 +26,7 @@ interface Protocol {
 const WEB: Protocol = { words: /http|fetch|url|status/i, ports: [80, 443] };
 const PROTOCOLS: readonly Protocol[] = [
   {
+    name: 'PostgreSQL',
     words: anyOf(
       /psycopg|postgres|\bpg[x_:]|\bpq:|too many clients|connection slots|(?:lock|statement) timeout|\b(?:55P03|40P01|28P01|53300)\b/,
       /deadlock detected|could not obtain lock on|read-only transaction|password authentication|role "/,
@@ -31,12 +35,17 @@ const PROTOCOLS: readonly Protocol[] = [
     setting: 'max_connections',
   },
   {
+    name: 'Redis',
     words:
       /redis|max number of clients|WRONGPASS|NOAUTH|command not allowed|MISCONF|READONLY You|against a read only|NOREPLICAS|good replicas/i,
     ports: [6379],
     setting: 'maxclients',
   },
-  { words: /mysql|mariadb|lock wait timeout|deadlock found when|access denied for user|read-only option/i, ports: [3306] },
+  {
+    name: 'MySQL',
+    words: /mysql|mariadb|lock wait timeout|deadlock found when|access denied for user|read-only option/i,
+    ports: [3306],
+  },
   WEB,
 ];
 
@@ -87,6 +96,8 @@ export function calleeOf(error: LoggedError, facts: CauseFacts, isSuspect: (call
   const named = addressesIn(error).map((address) => calleeAt(address, facts));
   if (named.length > 0) return named.find(isSuspect) ?? named[0]!;
   const protocol = PROTOCOLS.find(({ words }) => says(error, words));
+  // The proxy does not know whom the application calls.
+  if (isRelayed(error) && protocol?.name !== undefined) return { words: say('term.dependency', { name: protocol.name }) };
   const addresses = [...declaredAddressesIn(facts), ...facts.peers.map(({ address }) => address)];
   const fitting = [...othersOf(facts).map(componentCallee), ...addresses.map((address) => calleeAt(address, facts))].filter(
     (callee) => protocol === undefined || (protocolOf(callee) ?? protocol) === protocol,

@@ -26,6 +26,7 @@ import {
 } from './cause-entry.js';
 import { ENTRIES } from './entries.js';
 import type { CauseFacts, LoggedError } from './facts.js';
+import { asSeenByWriter, isRelayed } from './log/relayed.js';
 import { wasSurvived, withRelevantErrors } from './log/relevance.js';
 import { ruledOutIn } from './ruled-out.js';
 
@@ -51,8 +52,8 @@ const OF_CLIENTS: readonly CauseEntry[] = [overloaded, databaseConnections, desc
 const CLIENT_LEFT =
   /broken ?pipe|\bEPIPE\b|reset by peer|ClientAbort|(?:from|to|on) client\b|client (?:prematurely )?(?:closed|disconnected|unexpected)/i;
 
-/** nginx and Apache copy what a FastCGI application writes to its standard error into their own log. */
-const RELAYED = /FastCGI sent in stderr|AH01071: Got error/;
+/** nginx says with these words that an error has happened between it and the server behind it. */
+const AT_UPSTREAM = /\b(?:from|to) upstream\b/;
 
 export interface Candidate {
   readonly entry: CauseEntry;
@@ -73,7 +74,7 @@ export function findBest(collected: CauseFacts): Candidate | undefined {
 /** Whatever such an error tells, it has happened in the application. */
 function withRelayedError(candidate: Candidate): Candidate {
   const { error, finding } = candidate;
-  if (error === undefined || !says(error, RELAYED)) return candidate;
+  if (error === undefined || !isRelayed(error)) return candidate;
   const summary = say('cause.relayed', { cause: finding.summary });
   return { ...candidate, finding: { ...finding, summary, location: 'dependency' } };
 }
@@ -82,8 +83,11 @@ function withRelayedError(candidate: Candidate): Candidate {
  * What a log says, or what is merely guessed, holds only while no fact refutes or outranks it. If facts are missing, only a
  * measurement names a cause, and the error is quoted otherwise.
  */
-function standsWithoutTheRest({ entry, finding: { support }, error }: Candidate, { isLogUnread }: CauseFacts): boolean {
+function standsWithoutTheRest({ entry, finding: { support }, error }: Candidate, facts: CauseFacts): boolean {
+  const { isLogUnread, isProxy } = facts;
   if (entry === newError) return true;
+  // Quoting such an error as new would blame the proxy, also for a restart of its upstream.
+  if (isProxy && entry === dependencyDown && error !== undefined && says(error, AT_UPSTREAM)) return true;
   // The log may tell of a bug that has nothing to do with the dependency.
   if (isLogUnread && error === undefined && entry.location === 'dependency') return false;
   // A deadlock is inferred from the connections that were not seen.
@@ -112,7 +116,7 @@ function candidatesOf(entry: CauseEntry, facts: CauseFacts): readonly Candidate[
   const ordered =
     entry === newError ? [...errors.filter(({ severity }) => severity === 'trace'), ...[...errors].reverse()] : errors;
   const candidates = [
-    ...ordered.map((error) => ({ entry, error, finding: entry.fromError?.(error, facts) })),
+    ...ordered.map((error) => ({ entry, error, finding: entry.fromError?.(...asSeenByWriter(error, facts)) })),
     { entry, finding: entry.fromState?.(facts) },
   ].filter((each): each is Candidate => each.finding !== undefined);
   return candidates.filter((each) => isRelevant(each, facts));

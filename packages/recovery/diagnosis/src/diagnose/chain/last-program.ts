@@ -1,13 +1,17 @@
 // Finds the last supervised program of a traced chain, which is the only one that a trial restart may cure. Pure.
 import type { Millis } from '@reknit/base';
 import type { LastProgram, RootCause } from '@reknit/model';
-import { isOnlyCallee, type Link, pointsTo, type Witness } from './links.js';
-import { isSuspicious, type Lead, listenersFor } from './testimony.js';
+import { isOnlyCallee, type Link, pointsTo, TOLERATED_MS, type Witness } from './links.js';
+import { isSuspicious, isWhollyStopped, type Lead, listenersFor, type Place } from './testimony.js';
 
 /** An error counts as current for two rounds of the failing probe, and for this long on top. */
 const CURRENT_SLACK_MS: Millis = 5000;
 /** A caller that passed its probes for this long after its calls had begun to fail does not need that callee. */
 const DONE_WITHOUT_MS: Millis = 3000;
+/** A busy agent may read the first error of a failure this late. */
+const READ_LATE_MS: Millis = 20_000;
+/** The clients of a database that has just been started get this long to reconnect. */
+const RECONNECT_MS: Millis = 15_000;
 
 /** The client that holds the lock or the connections brings these about. */
 const HELD_BY_CLIENT: ReadonlySet<string> = new Set([
@@ -26,6 +30,9 @@ export interface TracedChain {
   readonly cause: RootCause | undefined;
   /** The component that holds the lock, or most of the connections. */
   readonly consumer: string | undefined;
+  readonly places: readonly Place[];
+  /** The age of the first symptom. */
+  readonly agoMs: Millis;
 }
 
 export interface ChainEnd {
@@ -35,6 +42,8 @@ export interface ChainEnd {
   readonly isImplicated: boolean;
   /** The examined instances that fail their probes, or show a fault now. */
   readonly troubled: readonly string[];
+  /** The instances that were stopped on request, whether or not they were examined. */
+  readonly stopped: readonly string[];
 }
 
 interface Search extends TracedChain {
@@ -46,15 +55,20 @@ export function chainEndOf(chain: TracedChain): ChainEnd {
   const origin = chain.path[0]!;
   const search = { ...chain, currentMs: 2 * (origin.timeline?.probeEveryMs ?? 0) + CURRENT_SLACK_MS };
   const troubled = chain.heard.filter((each) => isTroubled(each, search)).map(({ place }) => place.subject);
+  const stopped = chain.places.filter(({ isStopped }) => isStopped).map(({ subject }) => subject);
+  return { ...followLinks(origin, search), troubled, stopped };
+}
+
+function followLinks(origin: Witness, search: Search): Pick<ChainEnd, 'last' | 'isImplicated'> {
   const links: Link[] = [];
   for (let link = linkFrom(origin, links, search); link !== undefined; link = linkFrom(link.callee, links, search)) {
-    if (isImplicated(link, search)) return { last: describeLast(links, search), isImplicated: links.length === 0, troubled };
-    if (endsChain(link.callee)) break;
+    if (isImplicated(link, search)) return { last: describeLast(links, search), isImplicated: links.length === 0 };
+    if (endsChain(link.callee) && !isTurnedOff(link.callee, search)) break;
     links.push(link);
   }
-  if (isCircle(links, search)) return { isImplicated: true, troubled };
+  if (isCircle(links, search)) return { isImplicated: true };
   const last = describeLast(links, search);
-  return { last, isImplicated: last === undefined && origin.signs.ownCause === 'shows', troubled };
+  return { last, isImplicated: last === undefined && origin.signs.ownCause === 'shows' };
 }
 
 /** A circle of calls has no last program. Each would wait for the next, unless the evidence points in one direction only. */
@@ -70,6 +84,10 @@ function isCircle(links: readonly Link[], search: Search): boolean {
 /** A restart would lose the data of a database or a volatile program, and a job does not serve. */
 const endsChain = ({ place }: Witness): boolean => place.holdsData === true || place.job !== undefined;
 
+/** No restart in front of it can help. While another instance serves, a caller may only be holding a stale connection. */
+const isTurnedOff = ({ place }: Witness, { places }: Search): boolean =>
+  place.isStopped === true && !places.some(({ component, isServing }) => component === place.component && isServing);
+
 const showsFault = ({ signs: { causeSeenMs } }: Witness, { currentMs }: Search): boolean =>
   causeSeenMs !== undefined && causeSeenMs <= currentMs;
 
@@ -81,9 +99,38 @@ const isPointedAt = (lead: Lead, { currentMs }: Search): boolean =>
   lead.isKnown && isSuspicious(lead) && (lead.sign !== 'named' || (lead.namedMs ?? 0) <= currentMs);
 
 function isFirm(link: Link, search: Search): boolean {
+  if (passesOnErrorsOf(link, search) && !missesService(link.callee, search)) return true;
   if (isSuspicious(link.lead)) return isPointedAt(link.lead, search);
   return link.lead.isKnown && (pointsTo(link) || isOnlyCallee(link)) && showsFault(link.caller, search);
 }
+
+/** The probe of a proxy fails, only this callee can have given the answer, and its own errors began then and keep coming. */
+function passesOnErrorsOf(link: Link, search: Search): boolean {
+  const { caller, callee } = link;
+  const { errorMs, troubleMs = 0, causeSeenMs = 0, isPartial } = callee.signs;
+  if (errorMs === undefined || isPartial || !showsFault(callee, search)) return false;
+  const beganMs = Math.max(errorMs, troubleMs);
+  const fitsOnset = beganMs - search.agoMs <= TOLERATED_MS && search.agoMs - beganMs <= READ_LATE_MS;
+  const isOnly = isUpstream(link) && isOnlyUpstream(link, search) && !caller.callsOutside;
+  return fitsOnset && beganMs > causeSeenMs && isOnly && passesErrorsOn(caller, search);
+}
+
+/** Its errors come from a database, an outside service or its host, so they do not show that the program itself is at fault. */
+function missesService({ leads, cause, suspectsOutside }: Witness, search: Search): boolean {
+  if (suspectsOutside || (cause?.confidence === 'confirmed' && cause.location === 'host')) return true;
+  return leads.some((lead) => {
+    const used = search.heard.find(({ place }) => place.subject === lead.subject);
+    if (used === undefined || !endsChain(used)) return false;
+    if (search.path.includes(used) && isTroubled(used, search)) return true;
+    return (isSuspicious(lead) && used.signs.state !== 'passing') || (used.signs.upMs ?? RECONNECT_MS) < RECONNECT_MS;
+  });
+}
+
+const isOnlyUpstream = ({ caller, callee }: Link, { places }: Search): boolean =>
+  caller.leads.every(
+    (lead) =>
+      !lead.isKnown || places.some(({ subject, component }) => subject === lead.subject && component === callee.place.component),
+  );
 
 /** Returns the next link: that of the traced path, or else one to a callee that shows nothing itself. */
 function linkFrom(caller: Witness, before: readonly Link[], search: Search): Link | undefined {
@@ -148,6 +195,7 @@ function describeLast(links: readonly Link[], search: Search): LastProgram | und
     component: place.component,
     link: links.every((each) => isFirm(each, search)) ? 'firm' : 'weak',
     state: stateOf(link, search),
+    ...(isWhollyStopped(place, search.places) && { isWhollyStopped: true }),
     // A caller that was never seen well may simply be declared wrongly.
     takesTrial: takesTrial && links[0]!.caller.signs.troubleMs !== undefined,
   };
@@ -175,7 +223,5 @@ function stateOf(link: Link, search: Search): LastProgram['state'] {
   // A proxy tries again with each request, so it cannot be repeating an old error.
   if (isPointedAt(lead, search)) return caller.signs.isProxy || lead.sign === 'waiting' ? 'erring' : 'named';
   if (!passesErrorsOn(caller, search)) return 'named';
-  const isOfCallee = ({ subject }: Lead): boolean =>
-    search.heard.some(({ place }) => place.subject === subject && place.component === callee.place.component);
-  return caller.leads.every((each) => !each.isKnown || isOfCallee(each)) ? 'erring' : 'unproven';
+  return isOnlyUpstream(link, search) ? 'erring' : 'unproven';
 }

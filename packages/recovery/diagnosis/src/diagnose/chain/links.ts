@@ -5,14 +5,14 @@ import { type Message, say } from '@reknit/base/codes';
 import type { RootCause } from '@reknit/model';
 import { explanationOf } from '../causes/cause-entry.js';
 import { CAUSES } from '../causes/find-root-cause.js';
-import { isSuspicious, type Lead, type Place, type Testimony } from './testimony.js';
+import { isSuspicious, isWhollyStopped, type Lead, type Place, type Testimony } from './testimony.js';
 
 export interface Witness extends Testimony {
   readonly place: Place;
 }
 
 /** A caller that stayed well for longer than this beside a failing service does not need it, unless it says so itself. */
-const TOLERATED_MS: Millis = 8000;
+export const TOLERATED_MS: Millis = 8000;
 /** A trouble that began this much later may be an effect, but not the cause. */
 const LATER_MS: Millis = 60_000;
 
@@ -105,8 +105,9 @@ export function strengthOf(link: Link, root: RootCause, agoMs: Millis): 'firm' |
 function strengthByOnset(link: Link, leadMs: Millis): 'firm' | 'possible' | undefined {
   if (leadMs > TOLERATED_MS || -leadMs > LATER_MS) return undefined;
   if (isOnlyCallee(link)) return link.lead.isKnown ? 'firm' : 'possible';
-  // The caller may have a reason of its own, which its examination did not get to.
-  return link.caller.signs.isPartial ? undefined : 'possible';
+  const { isPartial, isProxy } = link.caller.signs;
+  // The caller may have a reason of its own, which its examination did not get to. A proxy fails whenever its upstream does.
+  return isPartial && !(isProxy && link.callee.signs.state === 'failing') ? undefined : 'possible';
 }
 
 /** A database that rejects a statement works as it should. A job sends the statements that it has brought, whatever their error. */
@@ -115,11 +116,36 @@ function isOwnStatement({ caller: { cause, place }, callee }: Link, root: RootCa
   return root.name === 'new-error' || (root.name === 'schema-mismatch' && place.job !== undefined);
 }
 
+/** Its log tells of a refused login, but its examination has named no cause, as when time has run out. The callee answers. */
+const mayBeRefused = ({ caller: { cause, signs }, callee }: Link): boolean =>
+  signs.isPartial === true &&
+  !signs.isProxy &&
+  signs.clues.includes('credentials-rejected') &&
+  !isSpecific(cause) &&
+  callee.place.holdsData === true &&
+  callee.signs.state !== 'failing';
+
+/** Names the cause of a caller whose examination could not, if the log of its database tells of the refused login too. */
+export function refusedLoginOf(link: Link): RootCause | undefined {
+  const { caller, callee } = link;
+  const name = 'credentials-rejected';
+  const hasOtherCause = isSpecific(callee.cause) && callee.cause.name !== name;
+  if (!mayBeRefused(link) || !callee.signs.clues.includes(name) || hasOtherCause) return undefined;
+  const service = say('term.dependency', { name: callee.place.component });
+  return {
+    ...likely(name, say('cause.credentials-rejected', { service }), say('fix.credentials-rejected')),
+    location: 'deployment',
+    sharedKey: `${name} ${callee.place.component}`,
+    evidence: caller.cause?.evidence.filter(({ source }) => source === 'log') ?? [],
+  };
+}
+
 function hasBetterReason(link: Link, root: RootCause): boolean {
   const { cause, signs } = link.caller;
   const { callee } = link;
   if (isOwnStatement(link, root)) return true;
   if (signs.ownCause === 'says' || VERDICTS.has(cause?.name ?? '')) return true;
+  if (mayBeRefused(link) && !isSpecific(root)) return true;
   if (!isSpecific(cause) || callee.signs.state !== 'passing') return false;
   return !isSpecific(root) && cause.location === 'dependency';
 }
@@ -173,6 +199,14 @@ export function faultBetween({ caller, lead, callee }: Link, agoMs: Millis): Roo
   }
   const summary = say(lead.sign === 'lost' ? 'cause.network-fault.between' : 'cause.network-fault.rejected', ends);
   return likely('network-fault', summary, say('fix.network-fault'));
+}
+
+/** A stop on request explains the failure of the callers, whatever the instance has logged before. */
+export function stopOf({ place, absence }: Witness, places: readonly Place[]): RootCause | undefined {
+  if (!place.isStopped) return undefined;
+  const reason = absence ?? say('instance.stopped', { by: say('term.operator') });
+  const name = isWhollyStopped(place, places) ? place.component : place.subject;
+  return likely('dependency-down', say('cause.chain.absent', { reason }), say('fix.dependency-down.stopped', { name }));
 }
 
 /** Returns what is wrong with an instance whose own cause is unknown. */

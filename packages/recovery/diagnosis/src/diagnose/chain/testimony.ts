@@ -73,6 +73,9 @@ const UNSEEN = { connections: 0, usualConnections: 0, ports: [] } as const;
 
 export const isSuspicious = ({ sign }: CallSigns): boolean => sign !== undefined && sign !== 'tolerated';
 
+export const isWhollyStopped = ({ component }: Place, places: readonly Place[]): boolean =>
+  places.every((each) => each.component !== component || each.isStopped === true);
+
 /** The clients of a database use its primary. */
 function instancesOf(name: string, places: readonly Place[]): readonly Place[] {
   const all = places.filter(({ component, subject }) => component === name || subject === name);

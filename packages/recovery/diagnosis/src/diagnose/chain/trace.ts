@@ -17,6 +17,8 @@ import {
   type Link,
   leadsToFollow,
   nameOf,
+  refusedLoginOf,
+  stopOf,
   strengthOf,
   symptomOf,
   unknownBehind,
@@ -87,7 +89,9 @@ class Trace {
     const paths = await this.#pathsFrom([this.#origin]);
     const heard = await Promise.all(this.#asked.values());
     const { cause, consumer } = await this.#explain(paths, heard);
-    return { cause, ...chainEndOf({ path: paths[0]?.witnesses ?? [this.#origin], heard, cause, consumer: consumer?.component }) };
+    const path = paths[0]?.witnesses ?? [this.#origin];
+    const { places } = this.#fleet;
+    return { cause, ...chainEndOf({ path, heard, cause, consumer: consumer?.component, places, agoMs: this.#agoMs }) };
   }
 
   async #explain(
@@ -156,6 +160,8 @@ class Trace {
   /** Returns the best path first. @param trail the witnesses so far, of which the last is looked at */
   async #pathsFrom(trail: readonly Witness[]): Promise<readonly Path[]> {
     const caller = trail.at(-1)!;
+    const stop = trail.length > 1 ? stopOf(caller, this.#fleet.places) : undefined;
+    if (stop !== undefined) return [{ witnesses: trail, cause: stop, teller: caller, isFirm: true }];
     const leads = leadsToFollow(caller).filter(({ subject }) => !trail.some(({ place }) => place.subject === subject));
     const heard = leads.slice(0, trail.length < DEPTH_MAX ? BRANCHES_MAX : 0).map(async (lead) => {
       const callee = await this.#hear(lead.subject, caller.signs.isWaiting ? 'waits' : 'fails');
@@ -178,6 +184,8 @@ class Trace {
 
   async #pathsThrough(link: Link, trail: readonly Witness[]): Promise<readonly Path[]> {
     const { caller, callee } = link;
+    const refused = refusedLoginOf(link);
+    if (refused !== undefined) return [{ witnesses: trail, cause: refused, teller: caller, isFirm: true }];
     const witnesses = [...trail, callee];
     const clock =
       isSkewed(callee.signs.clockOffsetMs) && caller.cause?.name !== 'clock-skew' ? wrongClockAmong([caller, callee]) : undefined;
@@ -254,6 +262,9 @@ function inBestWords(path: Path, { caller, callee }: Link): Path {
   const sharedKey = `${path.cause.name} ${callee.place.component}`;
   if (cause?.name !== path.cause.name) return isRefusal ? { ...path, cause: { ...path.cause, sharedKey } } : path;
   const isAsCertain = cause.confidence === 'confirmed' && cause.blamed?.name === callee.place.component;
+  // Only the callee knows that it was stopped on request.
+  if (isAsCertain && callee.place.isStopped)
+    return { ...path, cause: { ...path.cause, confidence: 'confirmed', evidence: cause.evidence }, isFirm: true };
   if (isAsCertain && (isSpecific(cause) || callee.cause === undefined)) return { ...path, cause, teller: caller, isFirm: true };
   if (!isRefusal) return path;
   if (cause.location !== 'deployment')
@@ -303,17 +314,28 @@ function linkOf({ place: { subject, component, host }, signs, absence }: Witness
   return { subject, component, host, text: told.text, ...codeAndValues(told), confidence: cause?.confidence ?? 'likely' };
 }
 
+/** Returns the instance for which the next step is meant. */
+function ownerOf(path: Path): Witness {
+  const { witnesses, cause, teller } = path;
+  // The caller notices an expired certificate, but its owner has to renew it.
+  if (cause.name === 'certificate-expired') return rootOf(path);
+  if (cause.name !== 'credentials-rejected') return teller;
+  // The password is that of the refused program, whoever has logged the refusal.
+  if (cause.code === 'cause.relayed') return rootOf(path);
+  return cause.code === 'cause.refuses-callers' ? (witnesses[witnesses.indexOf(teller) - 1] ?? teller) : teller;
+}
+
 /** A chain is as certain as its weakest link. */
 function describePath(path: Path, more: readonly Said[], notes: readonly CauseEvidence[]): RootCause {
   const { witnesses, cause, teller, isFirm } = path;
   const isOwn = teller === witnesses[0];
   const own = { text: cause.nextStep, ...cause.coded?.nextStep };
   // The advice for a confirmed cause may remove or end something, which a doubtful link does not justify.
-  const isDoubted = !isFirm && cause.confidence === 'confirmed' && !means(own, 'fix.chain.withheld');
+  const isDoubted =
+    !isFirm && cause.confidence === 'confirmed' && !means(own, 'fix.chain.withheld', 'fix.dependency-down.stopped');
   const fix = (isDoubted && generalFixOf(cause)) || own;
   const instance = nameOf(teller);
-  // The caller notices an expired certificate, but its owner has to renew it.
-  const owner = cause.name === 'certificate-expired' ? rootOf(path) : teller;
+  const owner = ownerOf(path);
   const { code: _code, values: _values, coded: _coded, ...rest } = cause;
   const told = {
     ...rest,

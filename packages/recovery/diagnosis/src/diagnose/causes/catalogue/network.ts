@@ -277,6 +277,7 @@ export const dependencyDown: CauseEntry = {
     'fix.dependency-down.component': 'repair {name} first; see  reknit why {name}',
     'fix.dependency-down.serves':
       'check the address that is used for {name}, the network, and its last change in  reknit history',
+    'fix.dependency-down.stopped': 'run  reknit start {name}',
     'fix.dependency-down.errors': 'look at the log and the limits of that service',
   },
 };

@@ -30,12 +30,18 @@ const isRoutine = ({ headline, severity, source, count, linesAfter }: LoggedErro
 export const isOwnDoing = ({ headline }: LoggedError, { isDatabase = false }: CauseFacts): boolean =>
   isDatabase && OF_ROLES.test(headline) && OF_CONNECTION.test(headline);
 
+/** A proxy that cannot reach its upstream answers 502 to 504. It logs nothing for the errors that it passes on. */
+const passesAnswerOn = ({ isProxy, probe }: CauseFacts): boolean =>
+  isProxy === true && probe?.outcome === 'bad' && /^(?!50[234])\d{3}\b/.test(probe.detail);
+
 /** A callee was away for a moment, as for a deploy, and the program has been failing with another error since. */
-export function isOvertaken(error: LoggedError, { errors, peers, dependencies }: CauseFacts): boolean {
+export function isOvertaken(error: LoggedError, facts: CauseFacts): boolean {
+  const { errors, peers, dependencies } = facts;
   const isRefusal = ({ lines }: LoggedError): boolean => lines.some((line) => REFUSED.test(line));
   if (error.source !== 'log' || !isRefusal(error)) return false;
   if (peers.some(({ reach = 'accepted' }) => reach !== 'accepted')) return false;
   if (dependencies.some(({ state }) => state === 'down' || state === 'failing')) return false;
+  if (passesAnswerOn(facts) && facts.at - error.lastAt > CEASED_MS) return true;
   return errors.some(
     (each) => each.source === 'log' && each.severity !== 'remark' && !isRefusal(each) && each.lastAt > error.lastAt + CEASED_MS,
   );

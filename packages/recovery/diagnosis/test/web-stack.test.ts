@@ -1,0 +1,171 @@
+// Where the failure of nginx → application → database is traced to, from the facts of each, also if some are missing.
+import { say } from '@reknit/base/codes';
+import { describe, expect, test } from 'vitest';
+import {
+  type CauseFacts,
+  errorBlocksIn,
+  findRootCause,
+  type LoggedError,
+  outlookOf,
+  type Place,
+  type Testimony,
+  testimonyOf,
+  traceFailure,
+} from '../src/diagnose/causes/index.js';
+
+const NOW = 600_000;
+const ONSET = NOW - 10_000;
+const ADDRESSES = { front: '127.0.0.1:80', app: '127.0.0.1:8000', db: '127.0.0.1:5432', blog: '127.0.0.1:8001' };
+type Name = keyof typeof ADDRESSES;
+
+const STUCK = 'RuntimeError: the session is closed';
+const FATAL = 'FATAL:  password authentication failed for user "shop"';
+const CONNECTING = 'psycopg2.OperationalError: connection to server at "127.0.0.1", port 5432 failed:';
+const UPSTREAM = 'while reading response header from upstream, server: , upstream: "http://127.0.0.1:8000/"';
+const RESET = `[error] 7#7: *188 recv() failed (104: Connection reset by peer) ${UPSTREAM}`;
+const REFUSED = RESET.replace(/recv.*header from/, 'connect() failed (111: Connection refused) while connecting to');
+
+const logged = (line: string, firstAt = ONSET + 1000, lastAt = NOW): LoggedError[] =>
+  errorBlocksIn([line]).map((block) => ({
+    ...block,
+    ...{ source: 'log', count: firstAt === lastAt ? 1 : 9, countBefore: 0, firstAt, lastAt },
+    began: { from: firstAt - 1000, to: firstAt },
+  }));
+
+function factsOf(name: Name, calls: readonly Name[]): CauseFacts {
+  const declared = calls.map((each) => ADDRESSES[each]);
+  return {
+    ...{ subject: `${name}-1`, at: NOW, state: 'failing', since: ONSET, onset: ONSET, failedAtStart: false, startedAt: 1 },
+    ...{ errors: [], disks: [], paths: [], takenPorts: [], setVariables: [], changes: [], history: [] },
+    ...(name === 'front'
+      ? { isProxy: true, wellUntil: ONSET, probe: { outcome: 'bad', detail: '500 Internal Server Error' } }
+      : { caller: 'fails', wellUntil: NOW, probe: { outcome: 'good', detail: '200' } }),
+    peers: declared.map((address) => ({ address, connections: 0, usualConnections: 0, connecting: 0, reach: 'accepted' })),
+    dependencies: calls.map((each) => ({
+      ...{ name: each, relation: 'called', addresses: [ADDRESSES[each]], state: 'up' },
+      ...{ errors: [], clientPorts: [] },
+    })),
+    traffic: { machine: 'm', listens: [], isLoopbackOnly: true, declared, resolved: {} },
+  };
+}
+
+const PARTIAL = { isPartial: true, peers: [], dependencies: [] };
+const FAILS = { caller: undefined, wellUntil: ONSET, probe: { outcome: 'bad', detail: '500' } } as const;
+
+type Stack = Partial<Record<Name, Partial<CauseFacts> | 'stopped'>>;
+
+/** nginx also serves the blog if the stack has one. */
+function trace(stack: Stack, origin: Name = 'front') {
+  const calls: Record<Name, Name[]> = { front: stack.blog ? ['app', 'blog'] : ['app'], app: ['db'], db: [], blog: [] };
+  const places = Object.entries(ADDRESSES).map(
+    ([name, address]): Place => ({
+      ...{ subject: `${name}-1`, component: name, host: 'a', isOnlyHost: true, listens: [`${address}@m`], calls: calls[name] },
+      ...{ isServing: stack[name] !== 'stopped', isStopped: stack[name] === 'stopped', holdsData: name === 'db' },
+    }),
+  );
+  const testify = (place: Place): Testimony => {
+    const name = place.component as Name;
+    const given = stack[name];
+    if (given === 'stopped')
+      return {
+        signs: { state: 'failing', clues: [], isWaiting: false },
+        leads: [],
+        absence: say('instance.stopped', { by: 'Ada' }),
+      };
+    const facts = { ...factsOf(name, calls[name]), ...given };
+    return { ...testimonyOf({ rootCause: findRootCause(facts), outlook: outlookOf(facts) }, place, places)!, takesTrial: true };
+  };
+  const place = places.find(({ component }) => component === origin)!;
+  return traceFailure({ ...testify(place), place }, NOW - ONSET, { places, ask: async (each) => testify(each) });
+}
+
+describe('a database that was stopped on request', () => {
+  const errors = logged(`${CONNECTING} Connection refused`);
+  const dependencies = [{ ...factsOf('app', ['db']).dependencies[0]!, state: 'down' } as const];
+  const peers = [{ ...factsOf('app', ['db']).peers[0]!, reach: 'refused' } as const];
+
+  test.each([
+    ['fails its probe', { ...FAILS, dependencies, peers }],
+    ['passes its probe', { dependencies, peers }],
+    ['was not examined in full', PARTIAL],
+  ])('is the root, with the command that starts it, if the application %s', async (_, app) => {
+    for (const origin of ['front', 'app'] as const) {
+      const { cause, last } = await trace({ app: { ...app, errors }, db: 'stopped' }, origin);
+      expect(cause?.summary).toBe('db-1: it does not serve: it was stopped by Ada');
+      expect(cause?.nextStep).toBe('for db-1: run  reknit start db');
+      expect(last).toMatchObject({ subject: 'db-1', state: 'stopped' });
+    }
+  });
+});
+
+describe('a wrong password', () => {
+  const app = { errors: logged(`${CONNECTING} ${FATAL}`) };
+  const db = { errors: logged(`2030-01-31 14:05:00.539 UTC [319] ${FATAL}`) };
+
+  test.each([
+    ['nothing', {}, {}],
+    ['the application', PARTIAL, {}],
+    ['the database', {}, PARTIAL],
+    ['both', PARTIAL, PARTIAL],
+  ])('ends the chain at the application if facts of %s are missing', async (_, ofApp, ofDatabase) => {
+    const { cause } = await trace({ app: { ...app, ...ofApp }, db: { ...db, ...ofDatabase } });
+    expect(cause?.summary).toMatch(/^app-1: its .*dependency db rejects its credentials/);
+    expect(cause?.nextStep).toMatch(/^for app-1: give/);
+  });
+
+  test('is to be corrected in the application even if only the database logs it', async () => {
+    expect((await trace({ app: FAILS, db }, 'app')).cause?.nextStep).toMatch(/^give the program/);
+  });
+
+  test('gives the application a trial although it passes its probe', async () => {
+    expect((await trace({ app, db })).last).toMatchObject({ subject: 'app-1', link: 'firm' });
+  });
+
+  test('that nginx has copied from PHP is refused by Redis, and not by PHP', async () => {
+    const message = 'PHP message: PHP Fatal error:  Uncaught RuntimeException: Redis: -NOAUTH Authentication required.';
+    const { cause } = await trace({
+      front: { errors: logged(`[error] 7#7: *4 FastCGI sent in stderr: "${message}" ${UPSTREAM}`) },
+    });
+    expect(cause?.summary).toBe('in the application behind it: its dependency Redis rejects its credentials');
+    expect(cause?.nextStep).toMatch(/^for app-1: give/);
+  });
+});
+
+describe('the link from nginx to an application that passes its probe', () => {
+  const app = { errors: logged(STUCK) };
+
+  test('is firm if that is the only upstream, and its errors began with the failure', async () => {
+    expect((await trace({ app })).last).toMatchObject({ subject: 'app-1', link: 'firm', state: 'erring' });
+  });
+
+  test.each<[string, Stack]>([
+    ['the application logs nothing', {}],
+    ['it has logged one error', { app: { errors: logged(STUCK, NOW - 2000, NOW - 2000) } }],
+    ['its errors are older than the failure', { app: { errors: logged(STUCK, ONSET - 60_000) } }],
+    ['its errors have ceased', { app: { errors: logged(STUCK, ONSET, ONSET + 2000) } }],
+    ['it was not examined in full', { app: { ...app, ...PARTIAL } }],
+    ['nginx has another upstream', { app, blog: {} }],
+    ['the database fails', { app: { errors: logged(`${CONNECTING} no reply`) }, db: FAILS }],
+    ['the database has just been started', { app, db: { startedAt: NOW - 3000 } }],
+  ])('is weak if %s', async (_, stack) => {
+    expect((await trace(stack)).last).toMatchObject({ subject: 'app-1', link: 'weak' });
+  });
+});
+
+describe('nginx is not blamed for the errors that a restart of the application leaves', () => {
+  const BAD_GATEWAY = { outcome: 'bad', detail: '502 Bad Gateway' } as const;
+
+  test.each([
+    ['has been lost', PARTIAL],
+    ['and its addresses have been lost', { ...PARTIAL, traffic: undefined }],
+  ])('if the list of its connections %s', async (_, gap) => {
+    const front = { ...gap, errors: logged(RESET), probe: BAD_GATEWAY };
+    expect(findRootCause({ ...factsOf('front', ['app']), ...front })?.location).toBe('dependency');
+    const { cause } = await trace({ front, app: { ...FAILS, errors: logged(STUCK) } });
+    expect(cause?.summary).toMatch(/^app-1: /);
+  });
+
+  test('if the application listens again, and nginx passes its status 500 on', () => {
+    expect(findRootCause({ ...factsOf('front', ['app']), errors: logged(REFUSED, NOW - 8000, NOW - 5000) })).toBeUndefined();
+  });
+});
