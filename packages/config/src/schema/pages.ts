@@ -1,5 +1,6 @@
 // `pages:` declares the channels that tell humans about faults, and heartbeats. No message quotes a URL or the value of a header,
 // because it may be a secret.
+import { isDeepStrictEqual } from 'node:util';
 import { formatDuration } from '@reknit/base';
 import * as v from 'valibot';
 import {
@@ -10,6 +11,7 @@ import {
   objectionToHeader,
   PAGE_FORMATS,
   PAGE_KINDS,
+  type PageFormatName,
 } from '../rules.js';
 import { absolute } from './paths.js';
 import { didYouMean, duration, flag, oneOf, text } from './scalars.js';
@@ -151,10 +153,13 @@ const choice = <Value>(item: Schema<Value>, cure: string): Schema<readonly Value
     given.isList && given.items.length === 0 ? given.fail(`is empty: ${cure}`) : values,
   );
 
+const expectedAmong = (names: readonly string[]): string =>
+  names.length === 0 ? ', which has none: remove  components:  from this channel' : `: expected ${names.join(', ')}`;
+
 const componentName = refine(text('the name of a component'), (name, given, { componentNames = [name] }) =>
   componentNames.includes(name)
     ? name
-    : given.fail(`names no component of this file${didYouMean(given, componentNames) || ': expected one of  components:'}`),
+    : given.fail(`names no component of this file${didYouMean(given, componentNames) || expectedAmong(componentNames)}`),
 );
 
 const filters = {
@@ -200,6 +205,22 @@ const secret: Schema<ValueSource> = {
   read: (given, scope) => (given.isPresent ? secretSource.read(given, scope) : undefined),
 };
 const FORMATS_WITH_SECRET: readonly unknown[] = ['pagerduty', 'dingtalk', 'feishu'];
+/** These services refuse Reknit's own JSON, or show it raw. Slack shows its `text`. */
+const FORMATS_BY_HOST: ReadonlyMap<string, PageFormatName> = new Map([
+  ['api.telegram.org', 'telegram'],
+  ['events.eu.pagerduty.com', 'pagerduty'],
+  ['events.pagerduty.com', 'pagerduty'],
+  ['ntfy.sh', 'ntfy'],
+  ['oapi.dingtalk.com', 'dingtalk'],
+  ['qyapi.weixin.qq.com', 'wecom'],
+]);
+
+/** With a template ntfy makes a message of any JSON. */
+function formatNeededBy(webhook: ValueSource | undefined): PageFormatName | undefined {
+  const address = typeof webhook === 'string' ? URL.parse(webhook) : null;
+  if (address === null || address.searchParams.has('template') || address.searchParams.has('tpl')) return undefined;
+  return FORMATS_BY_HOST.get(address.hostname);
+}
 
 const KINDS = {
   webhook: refine(
@@ -218,7 +239,10 @@ const KINDS = {
         quotes,
         ...filters,
       },
-      ({ format }, given) => {
+      ({ webhook, format }, given) => {
+        const needed = given.get('format').isPresent ? undefined : formatNeededBy(webhook);
+        if (needed !== undefined)
+          given.get('webhook').warn(`is the address of a service with its own format: add  format: ${needed}`);
         if (format === 'telegram' && !given.get('chat').isPresent) given.get('format').fail('needs the chat: add  chat: ID');
         if (format !== 'telegram' && given.get('chat').isPresent) given.get('chat').fail('needs  format: telegram');
         const hasSecret = given.get('secret').isPresent;
@@ -305,8 +329,27 @@ const page: Schema<PageSpec> = {
 const takesEveryOutage = (spec: ChannelSpec): boolean =>
   spec.components === undefined && (spec.severities?.includes('critical') ?? true);
 
+const overlap = (one: readonly string[] | undefined, other: readonly string[] | undefined): boolean =>
+  one === undefined || other === undefined || one.some((each) => other.includes(each));
+
+/** True if both send some pages, or their heartbeats, to the same place. */
+function repeats(one: PageSpec, other: PageSpec): boolean {
+  if (isHeartbeat(one) || isHeartbeat(other)) return isDeepStrictEqual(one, other);
+  const placeOf = ({ severities: _s, components: _c, resolved: _r, quotes: _q, ...place }: ChannelSpec): object => place;
+  return (
+    isDeepStrictEqual(placeOf(one), placeOf(other)) &&
+    overlap(one.severities, other.severities) &&
+    overlap(one.components, other.components)
+  );
+}
+
 const all = omitEmpty(
   refine(list(ENTRY, page), (specs, given) => {
+    // An entry with a mistake is missing from `specs`, and would shift the positions.
+    for (const [at, spec] of specs.length === given.items.length ? specs.entries() : []) {
+      const first = specs.findIndex((each) => repeats(each, spec));
+      if (first >= 0 && first < at) given.items[at]!.warn(`repeats pages[${first}], which is then called twice: remove one`);
+    }
     const channels = specs.filter((spec): spec is ChannelSpec => !isHeartbeat(spec));
     if (channels.length > 0 && !channels.some(takesEveryOutage))
       given.warn(

@@ -15,7 +15,7 @@ import type { PageChannel } from '@reknit/health';
 import type { HumanPage } from '@reknit/model';
 import { sendEmail } from './channels/email.js';
 import { DEFAULT_FORMAT, FORMATS } from './channels/formats/catalogue.js';
-import type { PageFormat } from './channels/formats/format.js';
+import type { Page, PageFormat } from './channels/formats/format.js';
 import { callUrl, type HttpCall } from './channels/http-call.js';
 import { type Environment, textFrom } from './channels/values.js';
 import { withoutQuotes } from './channels/without-quotes.js';
@@ -63,8 +63,8 @@ export function nameOf(spec: PageSpec): string {
   return `${kindOf(spec)} from ${'env' in url ? `$${url.env}` : url.file}`;
 }
 
-async function post(spec: WebhookSpec, page: HumanPage, environment: Environment): Promise<string | undefined> {
-  const { request, refusal, cures } = formatOf(spec);
+async function post(spec: WebhookSpec, page: Page, environment: Environment): Promise<string | undefined> {
+  const { request, refusal: refusalIn, objection, cures } = formatOf(spec);
   // A header carries only ASCII, and a key may hold a path.
   const key = page.key.replace(/[^ -~]+/g, (text) => Buffer.from(text).toString('hex'));
   const secret = spec.secret === undefined ? undefined : await textFrom(spec.secret, environment);
@@ -75,6 +75,13 @@ async function post(spec: WebhookSpec, page: HumanPage, environment: Environment
   };
   const warnings: string[] = [];
   const onBypass = (warning: string): void => void warnings.push(warning);
+  const refusal: PageFormat['refusal'] = (answer, url) => {
+    const reason = objection?.(answer);
+    // A real page has arrived, and must not be sent again. A test is there to find the mistake.
+    if (reason !== undefined && page.test) return { reason };
+    if (reason !== undefined) warnings.push(reason);
+    return refusalIn(answer, url);
+  };
   const call = { method: 'POST', headers, query, body: text ?? JSON.stringify(body), refusal, cures, onBypass } as const;
   await callUrl({ ...spec, url: spec.webhook }, call, environment);
   return warnings[0];

@@ -66,6 +66,17 @@ test.each([
   expect(got).toMatchObject([{ body, query: { token: '1', ...query } }]);
 });
 
+test('raw JSON on ntfy fails a test, and is a warning for a real page, which has arrived', async () => {
+  const published = (message: string) => service(JSON.stringify({ event: 'message', topic: 'ops', message }));
+  const channel = channelOf({ webhook: (await published('{"format":1,"key":"x"}')).webhook });
+  await expect(channel.send({ ...page, test: true } as Page)).rejects.toThrow('add  format: ntfy');
+  await channel.send(page);
+  expect(channel.warning?.()).toContain('add  format: ntfy');
+  const templated = channelOf({ webhook: (await published('web is down')).webhook });
+  await templated.send(page);
+  expect(templated.warning?.()).toBeUndefined();
+});
+
 test.each(PAGE_FORMATS)('a login page is no confirmation from %s', async (format) => {
   const { webhook } = await service('<html>Log in</html>');
   await expect(channelOf({ webhook, format }).send(page)).rejects.toThrow('not a confirmation');

@@ -31,6 +31,8 @@ describe('pages: in reknit.yaml', () => {
     ['pages:\n  - { webhook: "http://a/", severities: [warn] }\n', 2, /critical, warning/],
     ['pages:\n  - { webhook: "http://a/", severities: [] }\n', 2, /is empty/],
     ['components: { shop: { command: x } }\npages:\n  - { command: [a], components: shp }\n', 3, /did you mean "shop"/],
+    ['components: { web: { command: x } }\npages:\n  - { command: [a], components: [web-1] }\n', 3, /expected web$/],
+    ['pages:\n  - { command: [a], components: [web] }\n', 2, /which has none/],
     ['pages:\n  - email: a@example.org, b@example.org\n', 2, /write several as \[a, b\]/],
     ['pages:\n  - { email: a@example.org, smtp: "mail.example.org:587" }\n', 2, /expected smtp:\/\/HOST:PORT/],
     ['pages:\n  - { email: a@example.org, smtp: "smtp://a:hidden@mail" }\n', 2, /^(?!.*hidden).*has a login/],
@@ -43,6 +45,28 @@ describe('pages: in reknit.yaml', () => {
   ])('refuses %j, and says where and what it should be', (text, line, what) => {
     expect(problems(text).join('\n')).toMatch(what);
     expect(problems(text)[0]).toMatch(new RegExp(`^${line}:`));
+  });
+});
+
+describe('warnings about pages:', () => {
+  const warningsFor = (...entries: readonly string[]): string => {
+    const result = read(`components: { web: { command: x } }\npages: [${entries.map((each) => `{ ${each} }`).join(', ')}]`);
+    expect(result.ok).toBe(true);
+    return (result.warnings ?? []).map(({ text }) => text).join('\n');
+  };
+
+  it('name the format that the address of a known service needs', () => {
+    expect(warningsFor('webhook: "https://ntfy.sh/ops"')).toContain('add  format: ntfy');
+    expect(warningsFor('webhook: "https://ntfy.sh/ops", format: ntfy')).toBe('');
+    expect(warningsFor('webhook: "https://ntfy.sh/ops?template=yes"')).toBe('');
+  });
+
+  it('name a channel that would get a page twice', () => {
+    const hook = 'webhook: "http://a/x"';
+    expect(warningsFor(hook, 'command: [a]', hook)).toMatch(/repeats pages\[0\]/);
+    expect(warningsFor(hook, `${hook}, severities: [critical]`)).toContain('repeats pages[0]');
+    expect(warningsFor(`${hook}, severities: [warning]`, `${hook}, severities: [critical]`)).toBe('');
+    expect(warningsFor(hook, 'webhook: "http://a/y"')).toBe('');
   });
 });
 

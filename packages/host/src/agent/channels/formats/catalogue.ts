@@ -3,7 +3,7 @@ import { alertmanager, pagerduty } from './alerts.js';
 import { discord, slack, teams } from './chats.js';
 import { type PageFormat, severityOf } from './format.js';
 import { withoutMarkup } from './message.js';
-import { ntfy, telegram } from './phones.js';
+import { ntfy, objectionByNtfy, telegram } from './phones.js';
 import { dingtalk, feishu, refusalByAnyRobot, wecom } from './robots.js';
 
 export const FORMATS: Readonly<Record<PageFormatName, PageFormat>> = {
@@ -25,4 +25,5 @@ export const DEFAULT_FORMAT: PageFormat = {
     body: { format: 1, ...page, severity: severityOf(page), text: withoutMarkup(page.text) },
   }),
   refusal: refusalByAnyRobot,
+  objection: objectionByNtfy,
 };

@@ -28,6 +28,8 @@ export interface PageFormat {
   request(page: Page, attempt: Attempt): PageRequest;
   /** Judges the body of a 2xx answer. Returns undefined if the page was accepted. */
   refusal(answer: string, url: URL): Refusal | undefined;
+  /** Says what is wrong with a page that this answer has accepted. Sending it again would not help. */
+  objection?(answer: string): string | undefined;
   /** What to do about an HTTP status, where the service means something of its own by it. */
   readonly cures?: Readonly<Record<number, string>>;
   /** The service keeps an alert open until it hears of its end. */

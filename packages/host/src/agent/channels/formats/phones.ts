@@ -34,3 +34,12 @@ export const ntfy: PageFormat = {
     404: 'end the URL with the topic, which has only letters, digits, - and _',
   },
 };
+
+/** ntfy publishes any body, and answers with the message that it has made of it. A long body becomes an attachment. */
+export function objectionByNtfy(answer: string): string | undefined {
+  const { event, topic, message, attachment } = fieldsOf(answer);
+  const isRaw = attachment !== undefined || `${message}`.startsWith('{"format":');
+  return event === 'message' && typeof topic === 'string' && isRaw
+    ? 'ntfy shows it as raw JSON; add  format: ntfy  to this webhook'
+    : undefined;
+}
