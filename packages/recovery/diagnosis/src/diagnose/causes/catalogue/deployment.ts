@@ -17,6 +17,7 @@ import {
 import type { CauseFacts, LoggedError } from '../facts.js';
 import { SERVER_ERROR } from '../log/lines.js';
 import { pathsIn, portsIn } from '../log/mentions.js';
+import { messageIn } from '../log/prefixes.js';
 
 const missing = (kind: 'library' | 'module' | 'program' | 'interpreter' | 'file', name: string | undefined): Message =>
   name === undefined ? say(`cause.missing-${kind}.unnamed`) : say(`cause.missing-${kind}`, { name });
@@ -374,10 +375,16 @@ const BUG =
 /** True if the innermost cause is a mistake in the program's own code. */
 export const isBug = ({ headline }: LoggedError): boolean => BUG.test(headline) && !headline.includes('fetch failed');
 
-/** Returns words such as "TypeError in orders.js:88", or the headline if the error has no type. */
+/** PHP writes the type of an error in words, and its place into the message. */
+const OF_PHP = /^(PHP \w+ error): .{0,500}? in \S{0,300}?([\w.-]{1,80})(?: on line |:)(\d+)/;
+
+/** Returns words such as "TypeError in orders.js:88", or the message if the error has no type. */
 export function nameOfError({ headline, place }: Pick<LoggedError, 'headline' | 'place'>): string {
-  const type = /\b[A-Z]\w{1,60}(?:Error|Exception)\b/.exec(headline)?.[0];
-  return `${type ?? `"${headline.replace(/^[\d\s:.,/TZ+-]{8,}(?:[A-Z]{3,4} \[\d+\] )?/, '')}"`}${place === undefined ? '' : ` in ${place}`}`;
+  const message = messageIn(headline).replace(/^[\d\s:.,/TZ+-]{8,}/, '');
+  const [, level, file, line] = OF_PHP.exec(message) ?? [];
+  const type = /\b[A-Z]\w{1,60}(?:Error|Exception)\b/.exec(message)?.[0] ?? level;
+  const where = file === undefined ? place : `${file}:${line}`;
+  return `${type ?? `"${message}"`}${where === undefined ? '' : ` in ${where}`}`;
 }
 
 /** A change with which the program has been well did not bring its failure about, and neither did one that only its repair has read. */

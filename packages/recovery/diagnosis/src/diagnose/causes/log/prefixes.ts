@@ -1,0 +1,23 @@
+// Removes what a logger or a proxy has put around a message. It serves only to show a line: no cause rests on its result.
+
+/**
+ * A date and a time at the start of a line, as most loggers write them. Brackets end the stamp. Without them the name of a zone
+ * could be a level or the first word, so it counts only if it is UTC or GMT, or stands before PostgreSQL's process id.
+ */
+const TIMESTAMP =
+  /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T]|\d\d[-/]\w{3}[-/]\d{4}[ :]|(?:\w{3} )?\w{3} [ \d]\d )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: [\w/+:-]{1,32}\]|\]| (?:UTC|GMT|[+-]\d\d:?\d\d|[A-Z]{2,3}T(?= \[\d+\]))(?= ))? +/;
+/** The process id of PostgreSQL and gunicorn. */
+const PROCESS = /^\[\d+\]:? +/;
+/** nginx numbers the process, the thread and the connection, and names a server even if that has no name. */
+const OF_NGINX = /(?<=^\[\w{4,6}\] )\d+#\d+: (?:\*\d+ )?|, server: (?=,|$)/g;
+/** nginx and Apache quote what a FastCGI application has written to its standard error. */
+const RELAY_START = /^.{0,200}?(?:FastCGI sent in stderr: "|AH01071: Got error ')(?:PHP message: )?/;
+const RELAY_END = /" while reading .*$|(?:\\n)?'(?:, referer: .*)?$/;
+
+export const withoutTimestamp = (line: string): string => line.replace(TIMESTAMP, '');
+
+/** Returns the words of the program that has failed, with their level. */
+export function messageIn(line: string): string {
+  if (RELAY_START.test(line)) return line.replace(RELAY_START, '').replace(RELAY_END, '');
+  return withoutTimestamp(line).replace(PROCESS, '').replace(OF_NGINX, '');
+}
