@@ -35,6 +35,9 @@ test.each([...filesIn('causes'), ...filesIn('chains')])('the page for %s has the
   const { subject, at } = facts ?? recording[0].facts;
   const text = pageFor(subject, at, account);
   expect(flawsInShape(text), text).toEqual([]);
+  // A long name leaves the root little room in the first line.
+  const crowded = pageFor('storefront-checkout-gateway-europe-1', at, account);
+  expect(flawsInShape(crowded), crowded).toEqual([]);
   const [headline] = text.split('\n');
   expect(headline).toMatch(new RegExp(`^${subject.replace(/-\d+$/, '')} is down: \\S`));
   const { chain, confidence } = account.rootCause ?? {};
@@ -52,6 +55,32 @@ test.each([
     'a: the disk of /var/lib is full\ncause    the disk of /var/lib is full\nto fix   look\nmore     reknit why',
     /twice/,
   ],
+  ['a cut first line', 'web is down: no answer within 5000 ms, 2 times in a…', /cut off/],
+  ['a cut path', 'web is down: a new error since /srv/www/index.ph… (likely)', /cut off/],
+  ['the tail of a sentence', 'web is down\ncause    …row', /tail/],
+  ['half a time stamp', 'web is down\nlog      +0000] [15762] [WARNING] Worker was terminated', /prefix/],
+  ['a time zone before a line', 'web is down\nlog      db-1: GMT [5007] FATAL:  it has errors', /prefix/],
+  ["a proxy's prefix", 'web is down\nlog      [error] 29#29: *170 FastCGI sent in stderr: "PHP message: no"', /prefix/],
+  [
+    'a path in each row',
+    'web is down\nlog      in /srv/customers/shop/www/index.php\nto fix   check /srv/customers/shop/www/index.php',
+    /long path/,
+  ],
+  [
+    'one edit twice',
+    'web is down\nchange   the change of /a.php for web was 1 s ago; the change of /a.php for php was 1 s ago',
+    /edit twice/,
+  ],
+  ['the name of a cause', 'web is down\nsystem   db-1: it logs that it refuses its callers (schema-mismatch)', /internal/],
+  ['the words of a detector', 'web is down\nstatus   it is silent, process 24484 lives', /internal/],
+  ['the title of a fault class', 'web is down\nstatus   a declared probe, metric or log pattern reports a failure', /internal/],
+  ['an end called a beginning', 'resolved: web serves again\nsince    01:48:09 UTC, after 112 s', /its end/],
+  [
+    'an offer without its command',
+    'web is down\nReknit   a restart of app-1 is offered\nto fix   for app-1: read the whole error with  reknit logs app-1',
+    /only reads/,
+  ],
+  ['one more restart', 'app is down\nReknit   has restarted app-1 once\nto fix   run  reknit restart app-1', /has been tried/],
 ])('the check of the shape objects to %s', (_name, text, flaw) => {
   expect(flawsInShape(text).join()).toMatch(flaw);
 });

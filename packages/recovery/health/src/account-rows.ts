@@ -2,7 +2,7 @@
 // dashboard can translate them. The base facts come first, and no limit removes them.
 import type { Millis } from '@reknit/base';
 import { codeAndValues, type Said, said, say, type Wording } from '@reknit/base/codes';
-import { firstOfEach, templateOf } from '@reknit/diagnosis';
+import { firstOfEach, templateOf, withoutTimestamp } from '@reknit/diagnosis';
 import { describeSpan } from '@reknit/diagnosis/causes';
 import type { BaseFact, CauseEvidence, RootCause } from '@reknit/model';
 import type { Recorded } from './account.js';
@@ -14,11 +14,6 @@ const BRIEF_MAX = 2;
 const FRAMES_MAX = 3;
 const WAITING_MAX = 3;
 const QUOTE_CHARACTERS_MAX = 360;
-/** A date and a time at the start of a line, as most loggers write them. */
-const TIMESTAMP =
-  /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T]|\d\d-\w{3}-\d{4} |\w{3} \w{3} [ \d]\d )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: UTC| \d{4})?\]? +/;
-
-export const withoutTimestamp = (line: string): string => line.replace(TIMESTAMP, '');
 
 export interface AccountRow extends Said {
   /** Its label: the source of a piece of evidence, or the kind of a fact. */
@@ -98,10 +93,20 @@ export function sayAbout(fact: BaseFact, now: number, { rootCause, facts = [] }:
   const isTroubled =
     (rootCause ?? fact.isBlamed) !== undefined ||
     facts.some(({ kind, isCalm }) => kind !== 'change' && kind !== 'output' && !isCalm);
-  return say(isTroubled && !fact.isBlamed && !isBlamed(fact, rootCause) ? 'fact.unblamed' : 'evidence.change', {
-    change: own,
-    age,
-  });
+  const isLinked = fact.isBlamed || isBlamed(fact, rootCause) || isInError(fact, facts);
+  return say(isTroubled && !isLinked ? 'fact.unblamed' : 'evidence.change', { change: own, age });
+}
+
+/** True for the edit of a file that a lasting error names. A frame has only the last parts of its path. */
+export function isInError({ kind, values }: BaseFact, facts: readonly BaseFact[]): boolean {
+  const file = values?.file;
+  if (kind !== 'change' || typeof file !== 'string') return false;
+  return facts.some(
+    ({ kind: other, isCalm, quote = [], frames = [] }) =>
+      other === 'error' &&
+      !isCalm &&
+      (quote.some((line) => line.includes(file)) || frames.some((frame) => `/${file}`.endsWith(`/${frame.split(':')[0]}`))),
+  );
 }
 
 const isBlamed = ({ values }: BaseFact, cause: RootCause | undefined): boolean =>

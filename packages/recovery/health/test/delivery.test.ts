@@ -28,6 +28,11 @@ const post = (name: string): Post => {
   return channel;
 };
 
+const withoutAge = (page: HumanPage): HumanPage => ({
+  ...page,
+  text: page.text.replace(/(?: \(|; this page was written )\d+ \w+ ago\)?/, ''),
+});
+
 async function escalated(channels: readonly Post[]) {
   const all = await components({ actions: [] }, () => false, { pages: channels });
   all.ill.add('n2');
@@ -72,6 +77,17 @@ describe('a page', () => {
     expect(b.got[0]?.key).toBe(a.got[0]?.key);
   });
 
+  it('says how old it is if it has waited for its channel', async () => {
+    const [a, b] = [post('a'), post('b')];
+    b.broken = true;
+    const { world } = await escalated([a, b]);
+    await world.clock.advance(30_000);
+    b.broken = false;
+    await world.clock.advance(60_000);
+    expect(a.got[0]?.text).toMatch(/\nsince {4}\S+ UTC \(\d+ s ago\)/);
+    expect(b.got[0]?.text).toMatch(/\nsince {4}\S+ UTC; this page was written 3\d s ago/);
+  });
+
   it('waits as long as a service asks, and other channels do not', async () => {
     const waitMs = 90_000;
     const [a, b] = [post('a'), post('b')];
@@ -82,14 +98,14 @@ describe('a page', () => {
     await world.clock.advance(waitMs - 1000);
     expect([calls, b.got.length]).toEqual([1, 2]);
     await world.clock.advance(2000);
-    expect(a.got).toEqual(b.got);
+    expect(a.got.map(withoutAge)).toEqual(b.got.map(withoutAge));
   });
 
   it('is repeated to a service that forgets it, by the next agent too, until the incident is over', async () => {
     const [a, b] = [{ ...post('a'), needsRepeats: true, resolved: true }, post('b')];
     const { world, agent, ill } = await escalated([a, b]);
     await world.clock.advance(130_000);
-    expect(a.got).toEqual([...b.got, ...b.got, ...b.got]);
+    expect(a.got.map(withoutAge)).toEqual([...b.got, ...b.got, ...b.got].map(withoutAge));
     agent.restart();
     await world.clock.advance(70_000);
     expect(a.got.length - b.got.length).toBe(3);

@@ -1,10 +1,12 @@
 // What a page says, for each kind of page.
 import { joined, type Said, say, TEXTS } from '@reknit/base/codes';
+import { nameOfError } from '@reknit/diagnosis/causes';
 import type { BaseFact, Incident, RootCause } from '@reknit/model';
 import { expect, test } from 'vitest';
 import type { HealthCondition } from '../src/conditions/condition.js';
+import type { HostEvidence } from '../src/conditions/evidence.js';
 import { type PageContent, wordPage } from '../src/pages/page-text.js';
-import { SHORT_TEXTS, STEPS } from '../src/pages/wording/terms.js';
+import { BRIEF_TEXTS, SHORT_TEXTS, STEPS } from '../src/pages/wording/terms.js';
 
 const AT = Date.UTC(2027, 0, 9, 9, 14, 43);
 
@@ -154,13 +156,13 @@ test('an approval shows its plan and what is at risk, and offers the choice that
   ]);
 });
 
-test('a callee that was stopped is the step, and an offered restart is told beside the step of the cause', () => {
+test('a callee that was stopped is the step, and so is an offered restart', () => {
   const rootCause = cause(say('cause.dependency-down', { name: 'php' }), say('fix.dependency-down'));
   const stepFor = (held: Said) => rowsOf('to fix', { rootCause, lead: component('shop', failing(held)) });
   expect(stepFor(say('restraint.callee-stopped', { callee: 'php' }))).toEqual(['run  reknit start php']);
   const lead = component('shop', failing(say('restraint.callee-offered', { callee: 'php' })));
   expect(rowsOf('Reknit', { rootCause, lead }).join()).toContain('a restart of php is offered');
-  expect(rowsOf('to fix', { lead }).join()).toContain('approve the restart of php');
+  expect(rowsOf('to fix', { lead }).join()).toContain('run  reknit restart php ');
 });
 
 test('the step of a notice has its own row', () => {
@@ -174,13 +176,178 @@ test('a correction and an end say so in their first word', () => {
   const lead = component('shop', say('component.count', { serving: 2, all: 2 }), { state: 'ok', outage: undefined });
   expect(linesOf({ kind: 'end', lead, outage: true })).toEqual([
     'resolved: shop serves again',
-    'since    09:14:43 UTC, after 40 s',
+    'ended    09:14:43 UTC, after 40 s',
     'to fix   nothing',
     'more     reknit incidents',
   ]);
 });
 
+const chainOf = (...subjects: readonly string[]): RootCause['chain'] =>
+  subjects.map((subject) => ({ subject, component: subject.replace(/-\d+$/, ''), host: 'a', confidence: 'likely', text: '' }));
+
+const inApp = (finding: Said, step: Said, rest: Partial<RootCause>): RootCause =>
+  cause(say('cause.chain', { instance: 'app-1', cause: finding }), say('fix.chain.there', { instance: 'app-1', step }), {
+    ...{ confidence: 'likely', location: 'dependency', chain: chainOf('shop-1', 'app-1'), ...rest },
+  });
+
+const unexplained = inApp(say('cause.new-error.unknown', { error: 'PoolError' }), say('fix.new-error'), { name: 'new-error' });
+const unmigrated = inApp(say('cause.schema-mismatch'), say('fix.schema-mismatch'), { name: 'schema-mismatch' });
+
+const hostWithApp = (report: object, own: object = {}, isLocal = true): readonly HostEvidence[] =>
+  [
+    {
+      name: 'b',
+      isLocal,
+      ageMs: 0,
+      report: { subjects: [{ subject: 'app-1', component: 'app', activity: 'serving', ...report }], ...own },
+    },
+  ] as unknown as readonly HostEvidence[];
+
+test('an offered restart is the step, unless the cause would outlast it', () => {
+  const lead = component('shop', failing(say('restraint.callee-offered', { callee: 'app-1' })));
+  expect(rowsOf('to fix', { lead, rootCause: unexplained })).toEqual([
+    'run  reknit restart app-1 ; if that does not help, read  reknit logs app-1',
+  ]);
+  const hosts = hostWithApp({}, {}, false);
+  expect(rowsOf('to fix', { lead, rootCause: unexplained, hosts }).join()).toContain('reknit restart app-1  on b');
+  expect(rowsOf('to fix', { lead, rootCause: unmigrated }).join()).toMatch(/^for app-1: run the missing migration/);
+});
+
+test('a pause of the instance at the root is told, and its end is the step', () => {
+  const paused = { maintenanceMs: 60_000 };
+  const content = { rootCause: unexplained, hosts: hostWithApp(paused) };
+  expect(rowsOf('Reknit', content)).toEqual(['healing of app-1 is paused, so it is not repaired']);
+  expect(rowsOf('to fix', content)).toEqual(['let Reknit repair app-1 with  reknit resume app-1']);
+  expect(rowsOf('to fix', { ...content, hosts: hostWithApp(paused, paused) }).join()).toMatch(/ reknit resume$/);
+  expect(rowsOf('to fix', { ...content, rootCause: unmigrated }).join()).toMatch(
+    /migration.* ; then run {2}reknit resume app-1$/,
+  );
+  expect(rowsOf('Reknit', { ...content, hosts: hostWithApp({ ...paused, subject: 'mail-1' }) })).toEqual([]);
+});
+
+test('the kill switch and the mode observe of the instance at the root are told', () => {
+  const held = (heldBy: Said) => ({ rootCause: unexplained, hosts: hostWithApp({ heldBy }) });
+  expect(rowsOf('to fix', held(say('restraint.kill-switch', { path: '/etc/off' }))).join()).toContain('rm /etc/off');
+  expect(rowsOf('Reknit', held(say('restraint.observe', { source: 'as declared' }))).join()).toContain('app-1: mode observe');
+});
+
+test('a dependency that was stopped on request is to be started, however far behind it lies', () => {
+  const conditions = [
+    shop,
+    component('db', say('instance.stopped', { by: 'root' }), { isStopped: true, next: 'reknit start db' }),
+  ];
+  const rootCause = { ...unexplained, chain: chainOf('shop-1', 'app-1', 'db-1') };
+  expect(rowsOf('to fix', { rootCause, conditions })).toEqual(['run  reknit start db']);
+});
+
+test('a managed database that rejects a password can be given the declared one', () => {
+  const rootCause = cause(say('cause.credentials-rejected', { service: 'db' }), say('fix.credentials-rejected'), {
+    name: 'credentials-rejected',
+    blamed: { kind: 'component', name: 'db' },
+  });
+  const stepFor = (rest: Partial<HealthCondition>) =>
+    rowsOf('to fix', {
+      rootCause,
+      conditions: [shop, component('db', say('component.finished'), { state: 'ok', ...rest })],
+    }).join();
+  expect(stepFor({ roles: [] })).toContain('run  reknit passwords db --set ');
+  expect(stepFor({})).not.toContain('reknit passwords');
+});
+
+test('a restart is no step once Reknit has tried it, except to start a program that was given up', () => {
+  const incident = {
+    subject: 'shop-1',
+    runs: [{ action: 'restart', endedAt: AT }],
+    cause: { kind: 'root' },
+  } as unknown as Incident;
+  const content = { incident, next: 'reknit restart shop-1' };
+  expect(rowsOf('to fix', content)).toEqual(['read its output with  reknit logs shop']);
+  expect(rowsOf('to fix', { ...content, subject: 'shop-1' })).toEqual([
+    'read its output with  reknit logs shop ; then run  reknit restart shop-1',
+  ]);
+});
+
+test('without a cause, the log to read is the one that has the error', () => {
+  const facts = [error('Error: no pool', { subject: 'app-1', isElsewhere: true })];
+  expect(rowsOf('to fix', { facts })).toEqual(['read the output of app-1 with  reknit logs app-1']);
+});
+
+test('a first line that is too long takes a shorter form, and one row tells the whole', () => {
+  const leadWith = (path: string) => {
+    const detail = 'connected, and no answer within 5000 ms';
+    const reason = say('signal.probe-repeated', { name: `http http://127.0.0.1:8000${path}`, detail, count: 2 });
+    return component('shop', say('instance.probe-fails', { reason }));
+  };
+  expect(linesOf({ lead: leadWith('/health') })[0]).toMatch(/health: connected, and no answer within 5000 ms$/);
+  const lead = leadWith('/health?'.padEnd(40, 'x'));
+  expect(linesOf({ lead })[0]).toBe('shop is down: its probe fails');
+  expect(rowsOf('cause', { lead }).join()).toMatch(/^its probe fails: http .* 2 times in a row$/);
+  expect(rowsOf('cause', { lead, facts: [probe('Bad Gateway')] })).toEqual([]);
+  expect(rowsOf('probe', { lead, facts: [probe('Bad Gateway')] })).toHaveLength(1);
+});
+
+test('a relayed error after an edit tells the error, the edit and the path once each', () => {
+  const file = '/srv/customers/shop/releases/current/www/index.php';
+  const line = `2027/01/09 09:14:40 [error] 29#29: *170 FastCGI sent in stderr: "PHP message: PHP Parse error:  Unclosed '(' in ${file} on line 1" while reading response header from upstream, server: , upstream: "fastcgi://127.0.0.1:9000"`;
+  const edit = (name: string): BaseFact => ({
+    ...{ kind: 'change', subject: `${name}-1`, at: AT - 14_000, ...say('term.change-edit', { file, component: name }) },
+    ...(name === 'app' && { isElsewhere: true }),
+  });
+  const inner = say('cause.new-error.after-change', { changed: file, error: nameOfError({ headline: line }) });
+  const [proxy, application] = chainOf('shop-1', 'app-1')!;
+  const rootCause = cause(
+    say('cause.relayed', { cause: inner }),
+    say('fix.recent-change.edit-here', { file, component: 'app' }),
+    {
+      ...{ name: 'new-error', confidence: 'likely', change: { kind: 'edit', component: 'app' } },
+      evidence: [{ source: 'history', ...say('evidence.change', { change: edit('app'), age: '14 s' }) }],
+      chain: [{ ...proxy!, code: 'cause.relayed' }, application!],
+    },
+  );
+  expect(linesOf({ rootCause, facts: [error(line), probe('Bad Gateway'), edit('shop'), edit('app')] }).slice(0, -1)).toEqual([
+    'shop is down: app-1: a new error: PHP Parse error in index.php:1, after an edit for app (likely)',
+    'since    09:14:03 UTC (40 s ago)',
+    "log      PHP Parse error:  Unclosed '(' in …/index.php on line 1 (once)",
+    'probe    status 502 after 3 ms',
+    'change   the change of …/index.php for app was 14 s ago',
+    `to fix   check ${file}, and if you restore it, run  reknit restart app  (no file is ever rolled back)`,
+  ]);
+});
+
+test('the edit of a file in which the error lies is linked to it', () => {
+  const facts = (file: string): readonly BaseFact[] => [
+    error('ImportError: no stripe', { frames: ['app/app.py:1 in <module>: import stripe'] }),
+    { kind: 'change', subject: 'shop-1', at: AT - 21_000, ...say('term.change-edit', { file, component: 'shop' }) },
+  ];
+  const rootCause = cause(say('cause.new-error', { error: 'ImportError' }), say('fix.new-error'), { name: 'new-error' });
+  expect(rowsOf('change', { facts: facts('/srv/app/app.py') })).toEqual(['the change of /srv/app/app.py for shop was 21 s ago']);
+  expect(rowsOf('to fix', { rootCause, facts: facts('/srv/app/app.py') }).join()).toContain(
+    'the change of /srv/app/app.py explains',
+  );
+  expect(rowsOf('change', { facts: facts('/srv/myapp/app.py') }).join()).toContain('no link to it is known');
+});
+
+test('the line that names a mistake in a configuration stands beside its banner', () => {
+  const lines = ['FATAL:  configuration file "pg.conf" contains errors', 'LOG:  unrecognized parameter "shared_bufers"'];
+  const exited = say('fact.before-exit');
+  const rootCause = cause(say('cause.bad-configuration'), say('fix.bad-configuration'), {
+    name: 'bad-configuration',
+    evidence: lines.map((text) => ({ source: 'log', text })),
+  });
+  const facts = [error(lines[0]!, exited), error('FATAL:  password authentication failed', { ...exited, at: AT - 60_000 })];
+  expect(rowsOf('log', { rootCause, facts })).toEqual([`${lines[0]} (before it exited)`, lines[1]]);
+});
+
+test('the names of causes and the words of detectors do not reach a page', () => {
+  const refusal = say('cause.refuses-callers', { cause: 'credentials-rejected' });
+  const suspicion = say('detected.suspicion', { symptom: 'it is slow', phi: ' (phi 9.1)', pid: 24_484 });
+  const lead = component('shop', joined([suspicion, say('fault.unhealthy')]));
+  const lines = linesOf({ lead, rootCause: inApp(refusal, say('fix.credentials-rejected'), { name: 'credentials-rejected' }) });
+  expect(lines[0]).toBe('shop is down: app-1: it logs that it rejects the credentials of its callers (likely)');
+  expect(lines).toContain('status   it is slow');
+});
+
 test('the texts of a page use only the values that their codes have', () => {
-  for (const [code, text] of [...Object.entries(SHORT_TEXTS), ...Object.entries(STEPS)])
+  for (const [code, text] of [...Object.entries(SHORT_TEXTS), ...Object.entries(BRIEF_TEXTS), ...Object.entries(STEPS)])
     for (const name of text.match(/\{\w+\}/g) ?? []) expect(TEXTS[code], code).toContain(name);
 });

@@ -6,6 +6,7 @@ import type { Journal, HumanPage as Page } from '@reknit/model';
 import { isFinal } from '@reknit/model';
 import type { Runtime, Timer } from '@reknit/runtime';
 import { describeAudience, isMeantFor, type PageFilter } from './audience.js';
+import { wordLatePage } from './page-text.js';
 import { retryAfterOf } from './refusal.js';
 
 /** A way to deliver pages, such as a webhook or a command. `send` rejects if the page was not accepted. */
@@ -37,9 +38,12 @@ const RETRY_MS = {
 };
 /** Prometheus repeats its alerts as often. */
 const REPEAT_EVERY_MS: Millis = 60_000;
+/** A shorter delay does not make the ages in a page wrong enough to matter. */
+const LATE_MS: Millis = 20_000;
 
-const asSent = ({ lastsWhile: _, isWidening: _widens, audiences, ...page }: Page): Page => ({
+const asSent = ({ lastsWhile: _, isWidening: _widens, audiences, ...page }: Page, wall: number): Page => ({
   ...page,
+  ...(wall - page.at >= LATE_MS && { text: wordLatePage(page.text, wall - page.at) }),
   ...describeAudience(audiences),
 });
 
@@ -175,7 +179,8 @@ export class PageDelivery {
     for (const channel of this.#options.channels.filter((each) => each.needsRepeats && !this.#paused.has(each))) {
       try {
         for (const page of this.#openPages())
-          if (isMeantFor({ audiences: page.audiences }, channel)) await channel.send(asSent(page));
+          if (isMeantFor({ audiences: page.audiences }, channel))
+            await channel.send(asSent(page, this.#options.runtime.clock.wall()));
       } catch (error) {
         this.#pause(channel, retryAfterOf(error));
       }
@@ -215,10 +220,10 @@ export class PageDelivery {
   }
 
   async #sendTo(channel: PageChannel, page: Page): Promise<boolean> {
-    const { onTold } = this.#options;
+    const { onTold, runtime } = this.#options;
     if (this.#paused.has(channel)) return false;
     try {
-      await channel.send(asSent(page));
+      await channel.send(asSent(page, runtime.clock.wall()));
       // The journal of an agent that has stopped takes no more entries.
       if (this.#ended) return true;
       onTold(page, `a page was sent through ${channel.name}${page.resolved ? ' that it is resolved' : ''}`);

@@ -8,19 +8,24 @@
 //   more     reknit why shop  (on a)
 //
 // Each fact stands once, and `why` has what does not fit. The formats of the channels only escape this text. Pure.
-import { isoTime } from '@reknit/base';
+import { isoTime, type Millis } from '@reknit/base';
 import { type Coded, codeAndValues, means } from '@reknit/base/codes';
+import { messageIn } from '@reknit/diagnosis';
 import type { RootCause } from '@reknit/model';
 import { describeAge, describeChoice, isAboutCondition, namesIn } from '@reknit/model';
 import { type ConditionKind, describeState, nounOf, reasonIn } from '../conditions/condition.js';
-import { type Clause, clausesOf, named, shortTextOf, withRole } from './wording/clauses.js';
+import { BEHIND_PROXY, type Clause, clausesOf, named, shortTextOf, withRole } from './wording/clauses.js';
 import { describeError, describeOtherFacts, describeProbe, quotedErrors, restsOnCeasedError } from './wording/facts.js';
 import { type HeadlineParts, headlineOf, nameOfChange } from './wording/headline.js';
-import { fitting, laidOut, QUOTE_MAX, ROW_MAX, type Row } from './wording/layout.js';
+import { holdOf } from './wording/holds.js';
+import { fitting, laidOut, QUOTE_MAX, ROW_MAX, type Row, withRow } from './wording/layout.js';
 import { stepOf } from './wording/step.js';
-import { backupProblemOf, type PageContent, partsOfLoss, type Story, storyOf } from './wording/story.js';
+import { backupProblemOf, type PageContent, partsOfLoss, restartsIn, type Story, storyOf } from './wording/story.js';
 
 export type { PageContent };
+
+/** These say only that an instance is at fault, and the cause says more. */
+const SAID_BY_CAUSE: ReadonlySet<unknown> = new Set(['component.fails-callers', 'fault.unhealthy', 'finding.caller-fails']);
 
 const timeOf = (at: number): string => `${isoTime(at).slice(11, 19)} UTC`;
 
@@ -28,9 +33,16 @@ export function wordPage(content: PageContent): string {
   return content.kind === 'end' ? wordEnd(content) : wordProblem(storyOf(content));
 }
 
+/** The ages in a page count from the moment at which it was written, so a page that has waited says how old it is. */
+export const wordLatePage = (text: string, age: Millis): string =>
+  withRow(text, 'since', (since) => {
+    const [time = '', ...others] = since.split('; ');
+    return [time.replace(/ \(.*\)$/, ''), `this page was written ${describeAge(age)} ago`, ...others].join('; ');
+  });
+
 function wordProblem(story: Story): string {
   const { kind, at, rootCause, clauses, lastWords } = story;
-  const { told, further, ...parts } = rootOf(story);
+  const { told, further, isQuoted, ...parts } = rootOf(story);
   const asks = kind === 'approval' ? '; a plan waits for an approval' : '';
   const state = stateOf(story);
   const headline = headlineOf({
@@ -38,27 +50,31 @@ function wordProblem(story: Story): string {
     state: story.isCorrection ? `correction: ${state}` : state,
     ending: `${parts.ending ?? ''}${asks}`,
   });
-  const errors = quotedErrors(story, at).map((each) => describeError(each, story, at, headline.text));
+  const step = stepOf(story);
+  const errors = quotedErrors(story, at).map((each) => describeError(each, story, at, `${headline.text}\n${step}`));
   const logged = withRole(clauses, 'log').map(({ values, text }) => `${values?.line ?? text}`);
-  const lastLine = lastWords ?? logged[0];
+  const lastLine = messageIn(lastWords ?? logged[0] ?? '');
   const probe = describeProbe(story, at);
   const { waiting, system, change } = describeOtherFacts(story, at);
-  const isProbeTold = told?.code === 'instance.probe-fails';
+  const isOfProbe = told?.code === 'instance.probe-fails';
+  const isProbeTold = isOfProbe && headline.whole === undefined;
+  // What the first line has only summed up stands whole in one row.
+  const hasOwnRow = (isOfProbe && probe !== undefined) || (isQuoted === true && errors.length > 0);
   // With a cause, the rows of the facts say how a service that is down fails.
   const isRepeated = ({ code, names }: Clause): boolean =>
     (code === 'instance.probe-fails' && probe !== undefined && (names.length === 0 || story.lead?.outage === true)) ||
-    (rootCause !== undefined && code === 'component.fails-callers');
+    (rootCause !== undefined && SAID_BY_CAUSE.has(code));
   const findings = withRole(clauses, 'finding').filter((each) => each !== told && !isRepeated(each));
   const chain = rootCause?.chain ?? [];
   const status: Row = ['status', fitting([...findings, ...withRole(clauses, 'background')].map(named), QUOTE_MAX)];
   const probeRow: Row = ['probe', isProbeTold && !probe?.hasBody ? undefined : probe?.text];
   return laidOut(headline.text, [
-    ['to fix', stepOf(story)],
+    ['to fix', step],
     ['more', moreOf(story)],
     ['since', sinceOf(story)],
-    ['cause', fitting([headline.rest, ...further], QUOTE_MAX)],
+    ['cause', fitting([hasOwnRow ? undefined : headline.whole, ...further], QUOTE_MAX)],
     ...planOf(story),
-    ['log', errors[0] ?? (lastLine !== undefined && headline.text.includes(lastLine) ? undefined : lastLine)],
+    ['log', errors[0] ?? (headline.text.includes(lastLine) ? undefined : lastLine)],
     ['change', change],
     ['Reknit', handlingOf(story, told)],
     ['waiting', waiting],
@@ -94,6 +110,8 @@ interface Root extends Omit<HeadlineParts, 'state'> {
   readonly told?: Clause | undefined;
   /** The other clauses of the cause. */
   readonly further: readonly string[];
+  /** The root is an error, which the row `log` quotes. */
+  readonly isQuoted?: true;
 }
 
 function rootOf(story: Story): Root {
@@ -108,13 +126,14 @@ function rootOf(story: Story): Root {
     root: told ?? (origin && { text: describeState(origin) }),
     owner: told && owners.map((each) => `${each}: `).join(''),
     summary: backupProblemOf(story)?.summary,
+    lastResort: story.kind === 'notice' ? `${nounIn(story)} needs attention` : undefined,
     further: [],
   };
 }
 
 function rootOfCause(cause: RootCause, story: Story): Root {
   const [lead, ...others] = clausesOf({ text: cause.summary, ...codeAndValues(cause) });
-  const first = lead && withNamedService(lead, cause);
+  const first = lead && withNamedService(withNamedApplication(lead, cause), cause);
   const { names = [], code = cause.code, values } = first ?? {};
   const isNamed = Object.values(values ?? {}).includes(cause.chain?.at(-1)?.subject ?? '');
   const owners = isNamed ? [] : names.length === 0 && story.origin !== undefined ? [story.origin.name] : names;
@@ -124,16 +143,34 @@ function rootOfCause(cause: RootCause, story: Story): Root {
     owner: owners.length === 0 ? '' : `${owners.join(', ')}: `,
     aside: change && `, after ${change}`,
     ending: isUnknown ? '' : ` (${cause.confidence})`,
+    lastResort: shortestFormOf(cause, owners[0]),
     further: others.filter((each) => each.code !== 'cause.recent-change.since').map(named),
   };
   if (code === 'cause.recent-change' && change !== undefined)
     return { ...common, aside: '', root: { text: `it has been failing since ${change}` } };
-  if (cause.name !== 'new-error' || values?.error === undefined) return { ...common, root: first };
-  // The row `log` quotes an error that is too long for this line, or the one that has taken its place.
-  const text = `a new error: ${values.error}`;
-  const line = headlineOf({ ...common, state: stateOf(story), root: { text } });
-  const isShown = line.rest === undefined && !restsOnCeasedError(story, story.at);
-  return { ...common, root: { text: isShown ? text : 'it logs a new error' } };
+  const isError = cause.name === 'new-error' && code !== 'cause.refuses-callers';
+  return { ...common, ...(isError && first !== undefined ? rootOfError(first, story) : { root: first }) };
+}
+
+function shortestFormOf({ name, chain = [] }: RootCause, owner: string | undefined): string {
+  const end = namesIn(chain).at(-1) ?? owner;
+  return `${name.replaceAll('-', ' ')}${end === undefined ? '' : `, traced to ${end}`}`;
+}
+
+function rootOfError(clause: Clause, story: Story): Pick<Root, 'root' | 'summary' | 'isQuoted'> {
+  const { code, values } = clause;
+  const summary = 'it logs a new error';
+  // The values of a very long cause are lost, and the row `log` may quote an error that has taken the place of this one.
+  const isLost = values === undefined && code !== undefined && quotedErrors(story).length > 0;
+  if (isLost || (values?.error !== undefined && restsOnCeasedError(story, story.at))) return { root: { text: summary } };
+  return { root: values?.error === undefined ? clause : { text: `a new error: ${values.error}` }, summary, isQuoted: true };
+}
+
+/** The chain knows which instance stands behind the proxy that has relayed an error. */
+function withNamedApplication(clause: Clause, { chain = [] }: RootCause): Clause {
+  const proxy = chain.findIndex(({ code }) => code === 'cause.relayed');
+  const application = proxy < 0 ? undefined : namesIn(chain)[proxy + 1];
+  return application !== undefined && clause.names[0] === BEHIND_PROXY ? { ...clause, names: [application] } : clause;
 }
 
 /** A caller knows its callee at most by an address, but the chain has found out which instance that is. */
@@ -161,8 +198,9 @@ function sinceOf({ at, since, lead, origin, effects = [], clauses, kind }: Story
   return fitting([time, ...alike, count], QUOTE_MAX);
 }
 
-function handlingOf({ clauses, incident, lostHosts, kind }: Story, told: Clause | undefined): string | undefined {
-  const restarts = incident?.runs.filter(({ action, endedAt }) => action === 'restart' && endedAt !== undefined).length ?? 0;
+function handlingOf(story: Story, told: Clause | undefined): string | undefined {
+  const { clauses, incident, lostHosts, kind } = story;
+  const restarts = restartsIn(story);
   const repairs = clausesOf(...lostHosts.flatMap((host) => [...partsOfLoss(host, 'done'), ...partsOfLoss(host, 'underWay')]));
   // The first line asks for the approval.
   const held = withRole(clauses, 'handling').filter(
@@ -170,7 +208,7 @@ function handlingOf({ clauses, incident, lostHosts, kind }: Story, told: Clause 
   );
   const done =
     restarts === 0 ? undefined : `has restarted ${incident?.subject} ${['once', 'twice'][restarts - 1] ?? `${restarts} times`}`;
-  return fitting([done, ...[...held, ...repairs].map(named)], QUOTE_MAX);
+  return fitting([done, holdOf(story)?.text, ...[...held, ...repairs].map(named)], QUOTE_MAX);
 }
 
 function planOf({ kind, incident, at }: Story): readonly Row[] {
@@ -212,7 +250,7 @@ function wordEnd(content: PageContent): string {
   const remains = [...withRole(story.clauses, 'count'), ...withRole(story.clauses, 'finding')];
   const state = isUndeclared ? 'is no longer declared' : `${recovery}${rest === undefined ? '' : `, but is ${rest.state}`}`;
   return laidOut(`resolved: ${noun} ${state}`, [
-    ['since', `${timeOf(at)}${since === undefined ? '' : `, after ${describeAge(at - since)}`}`],
+    ['ended', `${timeOf(at)}${since === undefined ? '' : `, after ${describeAge(at - since)}`}`],
     ['status', fitting(remains.map(named), QUOTE_MAX)],
     ['Reknit', handlingOf(story, undefined)],
     ['to fix', story.clauses.length === 0 ? 'nothing' : stepOf(story)],

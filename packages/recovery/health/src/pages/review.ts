@@ -95,7 +95,7 @@ export class Review {
   }
 
   #worded(draft: Draft, { effects: more = [], ...background }: Background): Page {
-    const { wall: at, host, conditions, incidents, subjects } = this.input;
+    const { wall: at, host, hosts, conditions, incidents, subjects } = this.input;
     const page = { ...withoutUndefined(draft), at, host };
     const [lead, ...named] = (page.conditions ?? []).map((id) => this.condition(id));
     const effects = [...new Set([...named, ...more, ...effectsOf(lead, conditions)])].filter((each) => each !== undefined);
@@ -115,6 +115,7 @@ export class Review {
       lead,
       effects,
       incident,
+      hosts,
       conditions: conditions.length > 0 ? conditions : undefined,
     };
     return { ...page, text: wordPage(content) };

@@ -2,7 +2,7 @@
 import { ownValue } from '@reknit/base';
 import { type Coded, type MessageCode, render, type Said, TEXTS } from '@reknit/base/codes';
 import { isPhaseKind } from '@reknit/model';
-import { SHORT_TEXTS, STEPS } from './terms.js';
+import { BRIEF_TEXTS, REFUSALS, SHORT_TEXTS, STEPS } from './terms.js';
 
 type Value = NonNullable<Coded['values']>[string];
 
@@ -48,11 +48,26 @@ const NAMING: Readonly<Partial<Record<MessageCode, readonly [name: string, reaso
   'loss.not-moved': ['name', 'reason'],
 };
 
+/** It stands for the application whose error a proxy has copied into its own log. */
+export const BEHIND_PROXY = 'the application behind it';
+
 const listOf = (value: Value | undefined): readonly Value[] =>
   value === undefined ? [] : Array.isArray(value) ? value : [value];
 
 /** Words a code as a page does. Returns undefined if a code or a value is unknown. */
-export const shortTextOf = (coded: Coded): string | undefined => render(coded, { ...TEXTS, ...SHORT_TEXTS });
+export const shortTextOf = (coded: Coded): string | undefined => render(inPlainWords(coded), { ...TEXTS, ...SHORT_TEXTS });
+
+export const briefTextOf = (coded: Coded): string | undefined =>
+  render(inPlainWords(coded), { ...TEXTS, ...SHORT_TEXTS, ...BRIEF_TEXTS });
+
+/** Replaces the name of a cause among the values, however deep it lies. */
+function inPlainWords({ code, values = {} }: Coded): Coded {
+  if (code === 'cause.refuses-callers' && values.cause !== undefined)
+    return { code, values: { ...values, cause: ownValue(REFUSALS, `${values.cause}`) ?? 'it refuses its callers' } };
+  const plain = (value: Value): Value =>
+    typeof value !== 'object' || value === null ? value : Array.isArray(value) ? value.map(plain) : inPlainWords(value as Coded);
+  return { code, values: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, plain(value)])) };
+}
 
 const wordsOf = (value: Value): string => (typeof value === 'object' ? (shortTextOf(value as Coded) ?? '') : `${value}`);
 
@@ -83,6 +98,7 @@ function partsOf(value: Value, names: readonly string[], role?: Role): readonly 
   const naming = ownValue(NAMING, code);
   if (naming !== undefined) return [...inner(naming[1], listOf(values[naming[0]]).map(wordsOf)), ...after];
   if (code === 'component.worse-caller') return [...inner('finding', [`its caller ${values.caller}`]), ...after];
+  if (code === 'cause.relayed') return [...inner('cause', [BEHIND_PROXY]), ...after];
   if (code === 'quoted') return [...inner('text'), ...after];
   if (code === 'page.with-step') return [...inner('finding'), ...inner('step', [], 'step'), ...after];
   if (code === 'page.restrained') return [...inner('reason', names, 'handling'), ...after];

@@ -1,12 +1,13 @@
 // Chooses which of the base facts a page tells, and words them. `why` has the rest. Pure.
 import type { Millis } from '@reknit/base';
-import { type Said, said } from '@reknit/base/codes';
-import { firstOfEach, isStockPage, SERVER_ERROR } from '@reknit/diagnosis';
+import { type Coded, type Said, said } from '@reknit/base/codes';
+import { firstOfEach, isStockPage, messageIn, SERVER_ERROR } from '@reknit/diagnosis';
 import type { BaseFact, CauseEvidence } from '@reknit/model';
 import type { Recorded } from '../../account.js';
-import { type AccountRow, accountRows, repeats, sayAbout, withoutTimestamp } from '../../account-rows.js';
+import { type AccountRow, accountRows, repeats, sayAbout } from '../../account-rows.js';
 import { shortTextOf } from './clauses.js';
 import { clipped, fitting, QUOTE_MAX, ROW_MAX } from './layout.js';
+import { withoutToldPaths } from './paths.js';
 
 /** Most programs retry within this time, so an error that is this much older than the newest one has ceased. */
 export const CEASED_MS: Millis = 15_000;
@@ -14,6 +15,8 @@ export const CEASED_MS: Millis = 15_000;
 const TOGETHER_MS: Millis = 5000;
 const ERRORS_MAX = 2;
 const FRAMES_CHARACTERS_MAX = 70;
+/** A longer row of an error tells its place in a shorter form. */
+const ERROR_ROW_MAX = 190;
 /** A caller repeats an error if it has this share of its words. */
 const ECHO_SHARE = 0.8;
 /** These say only where nothing was found, or repeat the cause. */
@@ -29,7 +32,7 @@ const short = (wording: Said): string => shortTextOf(wording) ?? wording.text;
 const isLogged = ({ kind }: BaseFact): boolean => kind === 'error' || kind === 'output';
 const isFatal = ({ kind, code }: BaseFact): boolean =>
   kind === 'error' && (code === 'fact.before-exit' || code === 'fact.at-start');
-const messageOf = ({ quote }: BaseFact): string => withoutTimestamp(quote?.[0] ?? '');
+const messageOf = ({ quote }: BaseFact): string => messageIn(quote?.[0] ?? '');
 const lineOf = ({ values, text }: CauseEvidence): string => `${values?.line ?? text}`;
 
 /** A warning, or a status in an access log, says less than any error. */
@@ -63,7 +66,8 @@ function groundsOf({ rootCause, facts = [] }: Recorded, now: number): readonly B
 
 /** Returns the errors that a page quotes: one for each end of the failure, or two of one program. The most telling comes first. */
 export function quotedErrors(account: Recorded, now: number = Number.POSITIVE_INFINITY): readonly BaseFact[] {
-  const all = [...new Set([...groundsOf(account, now).slice(0, 1), ...(account.facts ?? []).filter(isLogged)])];
+  const grounds = groundsOf(account, now);
+  const all = [...new Set([...grounds.slice(0, 1), ...(account.facts ?? []).filter(isLogged)])];
   // The last line before a hang matters only while nothing else tells what the program does.
   const isExplained = account.rootCause?.confidence === 'confirmed' || account.facts?.some(({ kind }) => kind === 'waiting');
   const current = all.filter((fact) => !isSuperseded(fact, all) && !(isExplained && fact.code === 'fact.older-line'));
@@ -75,13 +79,17 @@ export function quotedErrors(account: Recorded, now: number = Number.POSITIVE_IN
   );
   const [first] = distinct;
   if (first === undefined) return [];
+  // A last line such as "the file contains errors" leaves the mistake to a line nearby.
+  const isBanner =
+    account.rootCause?.name === 'bad-configuration' && first === grounds[0] && first === account.facts?.find(isLogged);
+  const details = isBanner ? grounds.filter((each) => !isEcho(each, first) && !isEcho(first, each)) : [];
   const fatal = isFatal(first) ? [] : distinct.filter(isFatal);
   const ends = firstOfEach(distinct, ({ subject }) => subject);
   // A line without frames beside a stack trace usually only announces that trace.
   const further = distinct
     .filter(({ frames }) => frames !== undefined || first.frames === undefined)
     .filter(({ at }) => first.at - at <= TOGETHER_MS);
-  return [...new Set([first, ...fatal.slice(0, 1), ...ends, ...further])].slice(0, ERRORS_MAX);
+  return [...new Set([first, ...details, ...fatal.slice(0, 1), ...ends, ...further])].slice(0, ERRORS_MAX);
 }
 
 /** True if the error on which the cause rests has ceased, and another one lasts. */
@@ -90,23 +98,28 @@ export function restsOnCeasedError(account: Recorded, now: number): boolean {
   return ground !== undefined && isSuperseded(ground, account.facts ?? []);
 }
 
-/** @param told the first line of the page, which may quote the message already */
+/** Returns ever shorter ways to tell the place of an error. A frame has its place, its function and its line of code. */
+function placesOf({ frames = [] }: BaseFact): readonly string[] {
+  // Only the innermost of the program's own frames has its line of code.
+  const own = frames.filter((frame) => frame.includes(': '));
+  return [frames.slice(0, 2), own]
+    .flatMap((some) => [': ', ' '].map((end) => some.map((frame) => frame.split(end)[0]).join(' ← ')))
+    .filter(({ length }) => length > 0 && length <= FRAMES_CHARACTERS_MAX)
+    .map((place) => ` at ${place}`);
+}
+
+/** @param told the first line of the page, which may quote the message already, and its step */
 export function describeError(fact: BaseFact, account: Recorded, now: number, told: string): string {
-  const { quote, frames = [], requests = [], subject, isElsewhere } = fact;
+  const { quote, requests = [], subject, isElsewhere } = fact;
   const about = fact.text === '' ? '' : ` (${short(sayAbout(fact, now, account))})`;
-  // A frame has its place, its function and its line of code. The place matters most.
-  const place = [': ', ' ']
-    .map((end) =>
-      frames
-        .slice(0, 2)
-        .map((frame) => frame.split(end)[0])
-        .join(' ← '),
-    )
-    .find(({ length }) => length > 0 && length <= FRAMES_CHARACTERS_MAX);
-  const [head, tail] = [isElsewhere ? `${subject}: ` : '', `${place === undefined ? '' : ` at ${place}`}${about}`];
+  const head = isElsewhere ? `${subject}: ` : '';
+  const [first = '', ...others] = (quote ?? []).map((line) => withoutToldPaths(messageIn(line), told));
+  const lines = [told.includes(messageOf(fact)) ? 'that error' : first, ...others];
+  const places = placesOf(fact);
+  const place = places.find((each) => `${head}${lines[0]}${each}${about}`.length <= ERROR_ROW_MAX) ?? places.at(-1) ?? '';
+  const tail = `${place}${about}`;
   if (quote === undefined) return `${head}${fact.kind === 'error' ? 'a new error, whose text is left out' : 'a line'}${tail}`;
   const room = Math.max(QUOTE_MAX - head.length - tail.length, ROW_MAX / 2);
-  const lines = [told.includes(messageOf(fact)) ? 'that error' : messageOf(fact), ...quote.slice(1).map(withoutTimestamp)];
   const message = clipped(fitting(lines, room, ' | ') ?? '', room);
   return `${head}${fitting([message, requests[0] && `for ${requests[0]}`], room, ' ')}${tail}`;
 }
@@ -132,9 +145,15 @@ export function describeOtherFacts(
 ): Readonly<Record<'waiting' | 'system' | 'change', string | undefined>> {
   const rows = accountRows(account, now);
   const textOf = (some: readonly AccountRow[], max: number): string | undefined =>
-    fitting([...new Set(some.map((row) => withoutTimestamp(short(said(row)))))], max);
+    fitting([...new Set(some.map((row) => messageIn(short(said(row)))))], max);
   const changes = rows.filter(({ source, code }) => source === 'change' || code?.startsWith('evidence.change'));
-  const dated = changes.filter(({ code }) => code !== 'evidence.changed');
+  const dated = withEachEditOnce(
+    changes.filter(({ code }) => code !== 'evidence.changed'),
+    account,
+  );
+  // The server's own line about a refusal is often part of its caller's error.
+  const isQuoted = ({ text }: AccountRow): boolean =>
+    quotedErrors(account, now).some((error) => messageOf(error).includes(messageIn(text)));
   const waits = rows.filter(({ source }) => source === 'waiting').sort((a, b) => rankOfWait(a) - rankOfWait(b));
   const state = rows.filter(
     (row) =>
@@ -142,9 +161,24 @@ export function describeOtherFacts(
   );
   return {
     waiting: textOf(waits, QUOTE_MAX),
-    system: textOf(state, ROW_MAX),
+    system: textOf(
+      state.filter((row) => !isQuoted(row)),
+      ROW_MAX,
+    ),
     change: textOf(dated.length > 0 ? dated : changes, QUOTE_MAX),
   };
+}
+
+/** Each component that uses a file reports its edit. That of the blamed component stays, or else one that is linked. */
+function withEachEditOnce(changes: readonly AccountRow[], { rootCause }: Recorded): readonly AccountRow[] {
+  const valuesOf = ({ values }: AccountRow): NonNullable<Coded['values']> => (values?.change as Coded | undefined)?.values ?? {};
+  const rankOf = (row: AccountRow): number =>
+    row.code === 'fact.unblamed' ? 2 : Number(valuesOf(row).component !== rootCause?.change?.component);
+  const kept = firstOfEach(
+    changes.toSorted((a, b) => rankOf(a) - rankOf(b)),
+    (row) => (typeof valuesOf(row).file === 'string' ? `${valuesOf(row).file}` : row.text),
+  );
+  return changes.filter((row) => kept.includes(row));
 }
 
 /** Who holds a lock says more than who waits, and that says more than who is connected. */

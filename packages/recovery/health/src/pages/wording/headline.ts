@@ -1,8 +1,10 @@
-// The first line of a page: the service, its state and the root. It must do on a lock screen, and as the subject of a mail. Pure.
-import { type Coded, say } from '@reknit/base/codes';
+// The first line of a page: the service, its state and the root. It must do on a lock screen, and as the subject of a mail.
+// A root that is too long is told in a shorter form, and never cut off. Pure.
+import { say } from '@reknit/base/codes';
 import type { RootCause } from '@reknit/model';
-import { type Clause, shortTextOf } from './clauses.js';
-import { divided, HEADLINE_MAX } from './layout.js';
+import { briefTextOf, type Clause } from './clauses.js';
+import { HEADLINE_MAX } from './layout.js';
+import { withShortPaths } from './paths.js';
 
 export interface HeadlineParts {
   /** Such as `shop is down`. */
@@ -12,41 +14,47 @@ export interface HeadlineParts {
   readonly root?: Pick<Clause, 'text' | 'code' | 'values'> | undefined;
   /** It takes the place of a root that is too long. */
   readonly summary?: string | undefined;
+  /** It takes the place of the owner and the root, if that has no shorter form either. */
+  readonly lastResort?: string | undefined;
   /** It is told if there is room. */
   readonly aside?: string | undefined;
-  /** It is never cut off. */
+  /** It is always told. */
   readonly ending?: string | undefined;
 }
 
 interface Headline {
   readonly text: string;
-  /** What the line had no room for. */
-  readonly rest?: string;
+  /** The whole root, if the line tells only a summary or its first clause. */
+  readonly whole?: string;
 }
 
-/** Keeps the last parts of each path among the values. */
-function withShortPaths({ code, values = {} }: Coded, parts: number): string | undefined {
-  const shorten = (path: string): string =>
-    path.split('/').length > parts + 1 ? `…/${path.split('/').slice(-parts).join('/')}` : path;
-  const entries = Object.entries(values).map(([name, value]) => [
-    name,
-    typeof value === 'string' && value.startsWith('/') ? shorten(value) : value,
-  ]);
-  return shortTextOf({ code, values: Object.fromEntries(entries) });
-}
+/** A sentence is complete before each of these. */
+const CLAUSE_END = /[:;.] | \(|, (?:so|because|but|which|although|and (?:it|is|has)) /g;
 
-export function headlineOf({ state, owner = '', root, summary, aside = '', ending = '' }: HeadlineParts): Headline {
+const isClosed = (text: string): boolean => text.split('"').length % 2 === 1 && text.split('(').length === text.split(')').length;
+
+/** Returns the shortest beginning of a text that says something by itself. A name before a colon does not. */
+const firstClauseOf = (text: string): string | undefined =>
+  text
+    .matchAll(CLAUSE_END)
+    .map(({ index }) => text.slice(0, index))
+    .find((start) => isClosed(start) && /(?:^|: )[^:,]+ [^:]+$/.test(start));
+
+export function headlineOf(parts: HeadlineParts): Headline {
+  const { state, owner = '', root, summary, lastResort, aside = '', ending = '' } = parts;
   if (root === undefined) return { text: `${state}${ending}` };
-  const line = (words: string): string => {
-    const reason = `${owner}${words}${ending}`;
-    return state === undefined ? reason : say('incident.condition', { state, reason, effects: '', rest: '' }).text;
-  };
-  const shorter = [3, 2, 1].flatMap((parts) => withShortPaths(root, parts) ?? []);
-  const text = [`${root.text}${aside}`, root.text, ...shorter].map(line).find(({ length }) => length <= HEADLINE_MAX);
+  const line = (reason: string): string =>
+    state === undefined ? reason : say('incident.condition', { state, reason, effects: '', rest: '' }).text;
+  const firstFitting = (forms: readonly (string | undefined)[], before: string): string | undefined =>
+    forms.flatMap((words) => (words ? line(`${before}${words}${ending}`) : [])).find(({ length }) => length <= HEADLINE_MAX);
+  const shorter = (text: string | undefined): readonly string[] =>
+    text === undefined ? [] : [text, ...[3, 2, 1].map((count) => withShortPaths(text, count))];
+  const text = firstFitting([`${root.text}${aside}`, ...shorter(root.text), ...shorter(briefTextOf(root))], owner);
   if (text !== undefined) return { text };
-  if (summary !== undefined) return { text: line(summary), rest: root.text };
-  const [start, rest] = divided(root.text, HEADLINE_MAX - line('').length);
-  return { text: line(`${start}…`), rest: `…${rest}` };
+  const summaries = [summary && `${summary}${aside}`, summary, ...shorter(firstClauseOf(root.text))];
+  const short =
+    firstFitting(summaries, owner) ?? firstFitting([lastResort, ...summaries], '') ?? `${state ?? 'a notice'}${ending}`;
+  return { text: short, whole: short.includes(owner) ? root.text : `${owner}${root.text}` };
 }
 
 /** The row `change` has the details. */

@@ -1,4 +1,5 @@
 // The layout of a page: a first line and a few labelled rows, each of a bounded length. Pure.
+import { withoutToldPaths } from './paths.js';
 
 /** A phone shows about this much of a notification. */
 export const HEADLINE_MAX = 120;
@@ -14,6 +15,7 @@ const LABEL_WIDTH = 9;
 /** The rows stand in this order. */
 const LABELS = [
   'since',
+  'ended',
   'cause',
   'status',
   'chain',
@@ -32,17 +34,17 @@ const LABELS = [
 
 export type Row = readonly [label: (typeof LABELS)[number], text: string | undefined];
 
+const WITH_COMMANDS: ReadonlySet<Row[0]> = new Set(['plan', 'choices', 'to fix', 'more']);
+
 /** A log must not be able to add a row with a command to type. */
 const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ').trim();
 
-/** Divides a text at a space, or else between two characters. The first part and an ellipsis fit into `max`. */
-export function divided(text: string, max: number): readonly [start: string, rest: string] {
+/** Cuts a text at a space, or else between two characters. */
+export function clipped(text: string, max: number): string {
+  if (text.length <= max) return text;
   const space = text.lastIndexOf(' ', max - 1);
-  const start = text.slice(0, space > max / 2 ? space : Math.max(0, max - 1)).replace(/[\ud800-\udbff]$/, '');
-  return [start, text.slice(start.length).trimStart()];
+  return `${text.slice(0, space > max / 2 ? space : Math.max(0, max - 1)).replace(/[\ud800-\udbff]$/, '')}…`;
 }
-
-export const clipped = (text: string, max: number): string => (text.length <= max ? text : `${divided(text, max)[0]}…`);
 
 /** Joins the first part with those of the others that still fit. */
 export function fitting(parts: readonly (string | undefined)[], max: number = ROW_MAX, joint = '; '): string | undefined {
@@ -56,7 +58,23 @@ export function laidOut(headline: string, rows: readonly Row[]): string {
   const lines = rows
     .flatMap(([label, text]) => (text === undefined || oneLine(text) === '' ? [] : { label, text: oneLine(text) }))
     .slice(0, ROWS_MAX)
-    .sort((a, b) => LABELS.indexOf(a.label) - LABELS.indexOf(b.label))
-    .map(({ label, text }) => label.padEnd(LABEL_WIDTH) + clipped(text, label === 'to fix' ? STEP_MAX : QUOTE_MAX));
-  return [clipped(oneLine(headline), HEADLINE_MAX), ...lines].join('\n');
+    .sort((a, b) => LABELS.indexOf(a.label) - LABELS.indexOf(b.label));
+  const page = [clipped(oneLine(headline), HEADLINE_MAX)];
+  // A command needs its whole path, and so the other rows do not.
+  const commands = lines.filter(({ label }) => WITH_COMMANDS.has(label)).map(({ text }) => text);
+  for (const { label, text } of lines) {
+    const short = WITH_COMMANDS.has(label) ? text : withoutToldPaths(text, [...page, ...commands].join(' '));
+    page.push(label.padEnd(LABEL_WIDTH) + clipped(short, label === 'to fix' ? STEP_MAX : QUOTE_MAX));
+  }
+  return page.join('\n');
+}
+
+/** Rewrites the text of one row. A page without that row stays as it is. */
+export function withRow(page: string, label: Row[0], rewrite: (text: string) => string): string {
+  const start = label.padEnd(LABEL_WIDTH);
+  const rewritten = (line: string): string => start + clipped(rewrite(line.slice(LABEL_WIDTH)), QUOTE_MAX);
+  return page
+    .split('\n')
+    .map((line, at) => (at > 0 && line.startsWith(start) ? rewritten(line) : line))
+    .join('\n');
 }

@@ -4,6 +4,7 @@ import { means, type Said, say } from '@reknit/base/codes';
 import type { Incident } from '@reknit/model';
 import type { Recorded } from '../../account.js';
 import { causeChain, type HealthCondition, nounOf, reasonIn } from '../../conditions/condition.js';
+import type { HostEvidence } from '../../conditions/evidence.js';
 import { type Clause, clausesOf, withRole } from './clauses.js';
 import { BACKUP_PROBLEMS } from './terms.js';
 
@@ -21,6 +22,8 @@ export interface PageContent extends Pick<Recorded, 'rootCause' | 'facts'> {
   /** The other conditions that it speaks for. */
   readonly effects?: readonly HealthCondition[] | undefined;
   readonly conditions?: readonly HealthCondition[] | undefined;
+  /** The reports of all hosts, which tell where an instance runs and what holds its repair back. */
+  readonly hosts?: readonly HostEvidence[] | undefined;
   /** Why a supervisor or a failover needs a person, or the text of a notice. */
   readonly reason?: Said | undefined;
   /** The record of the repair, which tells what Reknit has done and what it plans. */
@@ -56,6 +59,9 @@ export function storyOf(content: PageContent): Story {
     (lead.outage || means(reasonIn(lead), 'component.count-of-one', 'component.unfinished'));
   return { ...content, origin, lostHosts, clauses: isAlike ? withoutCommonNames(clauses) : clauses };
 }
+
+export const restartsIn = ({ incident }: PageContent): number =>
+  incident?.runs.filter(({ action, endedAt }) => action === 'restart' && endedAt !== undefined).length ?? 0;
 
 export const partsOfLoss = ({ loss }: HealthCondition, part: 'done' | 'underWay' | 'left'): readonly Said[] =>
   loss?.[part].map((text, at) => ({ text, ...loss.coded?.[part][at] })) ?? [];

@@ -13,6 +13,8 @@ export const SHORT_TEXTS: Terms = {
   'agent.kept-fork': '{path} may hold acknowledged writes that the store lacks, because member {member} had another history',
   'cause.disk-full': 'the disk of {mount} is full',
   'cause.disk-full.nearly': 'the disk of {mount} is full or nearly so',
+  'cause.refuses-callers': 'it logs that {cause}',
+  'detected.suspicion': '{symptom}',
   'detector.no-disk': 'a detector cannot measure the disk of {path}',
   'detector.no-log': 'a detector cannot read {path}',
   'detector.no-metric': 'a detector has no reading of {metric}: {reason}',
@@ -20,6 +22,7 @@ export const SHORT_TEXTS: Terms = {
   'detector.slow-pattern': 'a detector has given up the pattern {pattern}, which is too slow',
   'evidence.connection-holders': '{holder} and its namesakes hold {count} connections to {server}',
   'fact.new': '{count} times in {span}',
+  'fault.unhealthy': 'it is unhealthy',
   'files.declared': 'it keeps files on its host',
   'files.seen': 'it keeps files on its host: {paths}',
   'files.unknown': 'it may keep files on its host',
@@ -44,14 +47,30 @@ export const SHORT_TEXTS: Terms = {
   'page.files-left': '{subject} has moved to another host without its files on {host}: {paths}',
   'restraint.approval': 'its plan waits for an approval',
   'restraint.callee-offered': 'it is left running, because the fault may lie in {callee}; a restart of {callee} is offered',
+  'restraint.cooldown': 'the cooldown after its repair lasts another {seconds} s',
   'restraint.data-loss': 'setting its data aside {loss}',
   'restraint.job-not-retried': 'does not retry a later run of a job',
   'restraint.keeps-files': 'it is not moved, because {reason}',
   'restraint.other-declaration': '{subject} is not moved, because it is declared differently than on {host}',
+  'restraint.other-repair': 'the repair of {subject} comes first',
   'revision.fallen-back': '{component} has fallen back to its earlier {fields}, because it failed with the change',
   'revision.fallen-back-on': '{component} has fallen back to its earlier {fields} on {hosts}, because it failed with the change',
   'store.etcd-down': 'the etcd at {endpoints} does not serve ({error})',
   'store.host-cut-off': 'it serves, but host {host} cannot read from it ({error})',
+};
+
+/** The first line takes these if it has no room for the others. They leave out only what does not matter. */
+export const BRIEF_TEXTS: Terms = {
+  'signal.probe-repeated': '{name}: {detail}',
+};
+
+/** The value of `cause.refuses-callers` is the name of a cause. Each text completes "it logs that". */
+export const REFUSALS: Readonly<Record<string, string>> = {
+  'credentials-rejected': 'it rejects the credentials of its callers',
+  'database-connections': 'it has no connections left for its callers',
+  'database-lock': 'its callers wait for a lock',
+  'schema-mismatch': 'its callers use a table or column that it lacks',
+  'writes-refused': 'it refuses the writes of its callers',
 };
 
 /** The step that follows from a finding. */
@@ -80,7 +99,6 @@ export const STEPS: Terms = {
   'page.files-left': 'copy what you need; the files are unchanged, and it does not return to them',
   'promotion.needs-approval': 'read the plan and approve it;  reknit incidents  lists it',
   'restraint.approval': 'approve it with  {command}',
-  'restraint.callee-offered': 'approve the restart of {callee} with the command that  reknit why {callee}  shows',
   'restraint.callee-stopped': 'run  reknit start {callee}',
   'restraint.data-loss': 'first run  {command}',
   'restraint.job-not-retried': 'correct it and apply the file again, or apply the previous version',
