@@ -267,6 +267,12 @@ test('a restart is no step once Reknit has tried it, except to start a program t
   ]);
 });
 
+test('a restart that was left half done is told with the command that completes it, whatever the cause', () => {
+  const reason = say('owner.interrupted', { command: 'docker start shop' });
+  for (const rootCause of [undefined, unexplained, unmigrated])
+    expect(linesOf({ reason, rootCause }).join('\n')).toMatch(/its restart was not completed.*\nto fix .*docker start shop/s);
+});
+
 test('without a cause, the log to read is the one that has the error', () => {
   const facts = [error('Error: no pool', { subject: 'app-1', isElsewhere: true })];
   expect(rowsOf('to fix', { facts })).toEqual(['read the output of app-1 with  reknit logs app-1']);

@@ -28,6 +28,7 @@ const ROLES: Readonly<Partial<Record<MessageCode | `${string}.`, Role>>> = {
   'incident.needs-operator': 'handling',
   'incident.no-step-left': 'handling',
   'instance.unblocked': 'handling',
+  'owner.interrupted': 'handling',
   'component.count': 'count',
   'component.count-of-one': 'none',
   'component.more': 'none',

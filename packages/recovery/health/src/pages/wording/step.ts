@@ -12,6 +12,8 @@ import { holdOf, typedAt } from './holds.js';
 import { fitting, STEP_MAX } from './layout.js';
 import { backupProblemOf, restartsIn, type Story } from './story.js';
 
+/** What these have left down stays down until a person acts, whatever the cause was. */
+const DECISIONS = /^(?:restraint|promotion|owner)\./;
 /** The step for a known cause is better than that of this restraint. */
 const AFTER_CAUSE = 'restraint.job-not-retried';
 
@@ -31,7 +33,7 @@ function approvalOf({ at, next, incident }: Story): string | undefined {
 function stepsOf(story: Story): readonly (string | undefined)[] {
   const { subject, next, rootCause, clauses } = story;
   const steps = withRole(clauses, 'step');
-  const decision = steps.find(({ code = '' }) => code !== AFTER_CAUSE && /^(?:restraint|promotion)\./.test(code));
+  const decision = steps.find(({ code = '' }) => code !== AFTER_CAUSE && DECISIONS.test(code));
   const returns = clauses.filter(({ code }) => code === 'loss.bring-back' || code === 'loss.bring-back-for');
   const [ofCause, reading] = [stepOfCause(story), readingOf(story)];
   // A program that was given up stays down although its cause is removed.
