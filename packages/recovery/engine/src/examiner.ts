@@ -325,13 +325,15 @@ export class Examiner implements Examinations {
 /** Returns the cause that an earlier examination has found, if this one has merely not got that far. */
 function unrefutedCause(
   { latest, found }: Failure,
-  { isPartial, rootCause, at }: Examination,
+  { isPartial, rootCause, outlook, at }: Examination,
   topic: string,
 ): RootCause | undefined {
   const known = latest?.rootCause;
   if (!isPartial || found?.topic !== topic || at - found.at >= UNREFUTED_MS) return undefined;
   // A kill says nothing about the next exit.
   if (known === undefined || known.name === 'signalled' || rootCause?.confidence === 'confirmed') return undefined;
+  // A proxy logs each failed call, so its log shows whether its upstream is still away.
+  if (known.name === 'dependency-down' && outlook?.signs.isProxy) return undefined;
   // Of two unknown errors the newer one tells why it fails now.
   const isNewerError = known.name === 'new-error' && rootCause?.name === 'new-error';
   return isSpecific(rootCause) || isNewerError ? undefined : known;

@@ -1,7 +1,7 @@
 // What pages and conditions say about jobs, ordered starts and changes.
 import { expect, it } from 'vitest';
 import { nextCommand } from '../../model/src/advice.js';
-import { DISK, site } from './support/examined-programs.js';
+import { DISK, LEAK, observedSite, site } from './support/examined-programs.js';
 
 it('a channel without settings hears that a failed job has run through', async () => {
   // The site waits until all its programs serve, which a job never does.
@@ -36,4 +36,17 @@ it('a page begins with its subject, and advises no restart if a change is blamed
   await pass(10);
   expect(pages).toMatchObject([{ text: expect.stringMatching(/^n1 [a-z ]+: the disk/), next: 'reknit why n1' }]);
   expect(agent.engine.incidents().map(nextCommand)).toEqual(['reknit why n1']);
+});
+
+it.each([
+  ['an unknown error, if it finds a newer one', 'new-error', { ...LEAK, name: 'new-error', summary: 'newer' }],
+  ['an upstream that was away, if the proxy no longer logs that', 'dependency-down', undefined],
+])('an examination that runs out of time does not keep %s', async (_, name, rootCause) => {
+  const { fail, pass, late, more, outlookOf, agent } = await observedSite({ probeEveryMs: 1000 });
+  fail('n1', { ...DISK, name, confidence: 'likely' });
+  await pass(6);
+  late.add('n1');
+  more.set('n1', () => ({ rootCause, outlook: { ...outlookOf('n1'), signs: { ...outlookOf('n1').signs, isProxy: true } } }));
+  await pass(6);
+  expect((await Promise.all([agent.engine.examine('n1'), pass(1)]))[0].map((each) => each.rootCause)).toEqual([rootCause]);
 });
