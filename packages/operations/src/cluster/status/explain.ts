@@ -3,7 +3,7 @@
 import { EXAMINATION_MS_MAX, type Why } from '@reknit/engine';
 import { readLastKnown } from '@reknit/host/agent';
 import { subjectsNamed } from '../agent/agent-request.js';
-import { queryAgent } from '../agent/query-agent.js';
+import { type AgentReply, queryAgent, silentAgentSentence } from '../agent/query-agent.js';
 import type { FoundCluster } from '../deployment/find-cluster.js';
 import { privateMemberIn } from '../layout/layout.js';
 import { readIncidents, type Source } from './incident-source.js';
@@ -13,31 +13,39 @@ export interface Explanation extends Why {
   readonly source: Source;
 }
 
-export const explain = async (cluster: FoundCluster, component: string | undefined): Promise<Explanation> =>
-  (await fromAgent(cluster, component)) ?? (await fromRecords(cluster, component));
+export async function explain(cluster: FoundCluster, component: string | undefined): Promise<Explanation> {
+  const first = await fromAgent(cluster, component);
+  if (first.answer !== undefined) return { ...first.answer, source: 'agent' };
+  const recorded = await fromRecords(cluster, component, first.silentPid);
+  if (recorded.source !== 'agent') return recorded;
+  // It has handed out its incidents, so it was only slow.
+  const { answer } = await fromAgent(cluster, component);
+  return answer === undefined ? { ...recorded, source: 'journal' } : { ...answer, source: 'agent' };
+}
 
-async function fromAgent(cluster: FoundCluster, component: string | undefined): Promise<Explanation | undefined> {
+async function fromAgent(cluster: FoundCluster, component: string | undefined): Promise<AgentReply<Why>> {
   const { dataDir, endpoints } = cluster;
   // The agent cannot tell a member that is down from one whose host does not report. `reknit status` can, because it asks the members.
   const status =
     dataDir === undefined || endpoints.length === 0 ? undefined : await readStatus(cluster, 'fleet').catch(() => undefined);
-  if (status !== undefined && status.agent === undefined) return undefined;
+  if (status !== undefined && status.agent === undefined) return { silentPid: status.silentPid };
   const workMs = component === undefined ? 0 : EXAMINATION_MS_MAX;
   // Only the agent knows the names on other hosts.
-  const { answer } = await queryAgent(
-    dataDir,
-    (agent) => agent.why(component, status?.answers, privateMemberIn(dataDir)),
-    workMs,
-  ).catch((error: unknown) => {
-    if (component !== undefined) subjectsNamed(dataDir, component);
-    throw error;
-  });
-  return answer === undefined ? undefined : { ...answer, source: 'agent' };
+  return await queryAgent(dataDir, (agent) => agent.why(component, status?.answers, privateMemberIn(dataDir)), workMs).catch(
+    (error: unknown) => {
+      if (component !== undefined) subjectsNamed(dataDir, component);
+      throw error;
+    },
+  );
 }
 
 const SHOWN_MAX = 20;
 
-async function fromRecords(cluster: FoundCluster, component: string | undefined): Promise<Explanation> {
+async function fromRecords(
+  cluster: FoundCluster,
+  component: string | undefined,
+  silentPid: number | undefined,
+): Promise<Explanation> {
   const subjects = component === undefined ? undefined : subjectsNamed(cluster.dataDir, component);
   const concerns = (subject: string | undefined): boolean =>
     subjects === undefined || subject === undefined || subjects.includes(subject);
@@ -50,7 +58,9 @@ async function fromRecords(cluster: FoundCluster, component: string | undefined)
     source: known[0]!.source,
     at: Date.now(),
     ...(component === undefined ? {} : { subject: component }),
-    now: ['no agent answers here: nothing on this machine is supervised'],
+    now: [
+      silentPid === undefined ? 'no agent answers here: nothing on this machine is supervised' : silentAgentSentence(silentPid),
+    ],
     decisions: decisions
       .filter(({ subject }) => concerns(subject) && (subject === undefined || subject !== hidden))
       .slice(-SHOWN_MAX),
