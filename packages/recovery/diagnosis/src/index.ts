@@ -22,6 +22,7 @@ export { sampleNeighbours } from './detect/sample-neighbours.js';
 export type { DetectSpec, DriverTarget, ProbeSpec, ProbeTiming, Threshold, TlsSpec, VerifySpec } from './detect/spec.js';
 export { SKEW_MIN_MS, steadyStamp, wallSkew } from './detect/stamp.js';
 export { MetricJudge, parseThreshold } from './detect/threshold.js';
+export { nameOfError } from './diagnose/causes/catalogue/deployment.js';
 export { explanationOf } from './diagnose/causes/cause-entry.js';
 export {
   type Baseline,

@@ -15,7 +15,8 @@ import {
   readableBody,
   withoutQuotedText,
 } from '../src/diagnose/causes/index.js';
-import { withEarlier } from '../src/diagnose/chain/gather-facts.js';
+import { noticesOf } from '../src/diagnose/causes/notices.js';
+import { factsOfOthers, withEarlier } from '../src/diagnose/chain/gather-facts.js';
 
 const NOW = 100_000;
 const FAILING: CauseFacts = {
@@ -186,4 +187,27 @@ test('secrets are removed from every part, and without quotes only codes and num
   expect(JSON.stringify(bare)).not.toContain('private');
   expect(bare.map(({ kind }) => kind)).toEqual(['error', 'probe', 'waiting', 'change', 'change']);
   expect(bare.map(({ text }) => text).join()).toMatch(/status 500.*revision 7/);
+});
+
+describe('an error that has ceased', () => {
+  const errors = errorsOf([70_000, 'FATAL:  password authentication failed'], [99_000, 'FATAL:  the file contains errors']);
+
+  test('is not that of a later exit, if the probes have passed in between', () => {
+    expect(factsOf({ state: 'exited', errors, wellUntil: 90_000 })).toMatchObject([
+      { code: 'fact.before-exit', quote: ['FATAL:  the file contains errors'] },
+      { code: 'fact.once', isCalm: true },
+    ]);
+  });
+
+  test('is not told of a neighbour if it ceased before the failure began', () => {
+    expect(factsOfOthers(factsOf({ errors }).slice(1), 'app-1', 95_000)).toEqual([]);
+    expect(factsOfOthers(factsOf({ errors }).slice(1), 'app-1', 72_000)).toHaveLength(1);
+  });
+
+  test('is not the error of a notice', () => {
+    const gauge = { growths: [], limit: undefined };
+    const calm = { subject: 'web-1', memory: gauge, descriptors: gauge, disks: [], stalled: undefined };
+    const summariesAt = (at: number) => noticesOf({ ...calm, at, surges: errors.toReversed() }).map(({ summary }) => summary);
+    expect([summariesAt(NOW), summariesAt(NOW + 20_000)]).toEqual([[expect.stringContaining('contains errors')], []]);
+  });
 });

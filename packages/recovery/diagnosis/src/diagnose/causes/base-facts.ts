@@ -7,7 +7,7 @@ import { describeProcess, describeSpan } from './cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError } from './facts.js';
 import { presentableLine } from './find-root-cause.js';
 import { SERVER_ERROR } from './log/lines.js';
-import { hasCeased, isNews } from './log/relevance.js';
+import { hasCeased, isNews, wasOutlived } from './log/relevance.js';
 import { waitingIn } from './waiting.js';
 
 type Found = Omit<BaseFact, 'subject'>;
@@ -87,9 +87,10 @@ function ofError(error: LoggedError, facts: CauseFacts): Found {
   };
 }
 
-function frequencyOf({ source, count, countBefore, firstAt, lastAt }: LoggedError, { state }: CauseFacts): Message {
+function frequencyOf(error: LoggedError, facts: CauseFacts): Message {
+  const { source, count, countBefore, firstAt, lastAt } = error;
   if (source === 'system') return say('fact.at-start');
-  if (state === 'exited') return say('fact.before-exit');
+  if (facts.state === 'exited' && !wasOutlived(error, facts)) return say('fact.before-exit');
   if (count <= 1) return say('fact.once');
   return say(countBefore === 0 ? 'fact.new' : 'fact.rare', { count, span: describeSpan(Math.max(1000, lastAt - firstAt)) });
 }

@@ -5,7 +5,7 @@ import { joined, type Said, say } from '@reknit/base/codes';
 import type { SubjectNotice } from '@reknit/model';
 import { formatBytes } from '@reknit/model';
 import { nameOfError } from './catalogue/deployment.js';
-import { describeSpan, explanationOf, quote } from './cause-entry.js';
+import { CURRENT_MS, describeSpan, explanationOf, quote } from './cause-entry.js';
 import type { LoggedError } from './facts.js';
 import { SERVER_ERROR } from './log/lines.js';
 import type { Rhythm } from './log/rhythms.js';
@@ -124,7 +124,9 @@ export function noticesOfPaths(subject: string, { closed }: ProxyFacts): readonl
 
 /** Returns at most one notice of each kind. */
 export function noticesOf(facts: NoticeFacts): readonly SubjectNotice[] {
-  const { subject, at, memory, descriptors, disks, surges, stalled, hasWaitingWork } = facts;
+  const { subject, at, memory, descriptors, disks, stalled, hasWaitingWork } = facts;
+  // The history remembers a surge for longer, so that it is still new when it comes back.
+  const surges = facts.surges.filter(({ lastAt }) => at - lastAt <= CURRENT_MS);
   const surge = surges.find(({ severity }) => severity === 'trace') ?? surges[0];
   const notices: readonly (Notice | undefined)[] = [
     growthNotice(describeGrowth(memory, MEMORY_GROWTH_MIN, formatBytes), {

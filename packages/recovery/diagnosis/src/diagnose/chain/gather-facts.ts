@@ -2,6 +2,7 @@
 import type { Millis } from '@reknit/base';
 import type { BaseFact } from '@reknit/model';
 import { SUSPECTED_MS } from '@reknit/model';
+import { CURRENT_MS } from '../causes/cause-entry.js';
 import { templateOf } from '../causes/log/lines.js';
 
 /** A restart destroys the evidence, and the next process may take this long to meet the fault again. */
@@ -49,7 +50,10 @@ const pathOf = (url: string): string => url.split('?')[0]!;
 /** Returns what matters of the other instances: all that the root shows, an error and the waiting of the others, and their changes. */
 export function factsOfOthers(heard: readonly BaseFact[], root: string | undefined, onset: number): readonly BaseFact[] {
   const signs = heard.filter(({ kind, isCalm }) => kind !== 'change' && !isCalm);
-  const others = signs.filter(({ subject, kind }) => subject !== root && (kind === 'error' || kind === 'waiting'));
+  // An error that had ceased before the failure began belongs to an earlier one, unless its program has exited with it.
+  const isOfFailure = ({ kind, at, code }: BaseFact): boolean =>
+    kind === 'waiting' || (kind === 'error' && (at >= onset - CURRENT_MS || code === 'fact.before-exit'));
+  const others = signs.filter((each) => each.subject !== root && isOfFailure(each));
   const changes = heard
     .filter(({ kind, at, subject }) => kind === 'change' && (subject === root || at >= onset - SUSPECTED_MS))
     .sort((a, b) => b.at - a.at);

@@ -62,10 +62,15 @@ export const wasSurvived = ({ source, lastAt }: LoggedError, { state, probe, wel
 export const isNews = (error: LoggedError, facts: CauseFacts): boolean =>
   ![isCommentary, isRoutine, isOwnDoing].some((holds) => holds(error, facts));
 
+/** The program passed its probes after this error, so it did not exit with it. */
+export const wasOutlived = ({ source, lastAt }: LoggedError, { state, wellUntil = 0 }: CauseFacts): boolean =>
+  source === 'log' && state === 'exited' && wellUntil > lastAt + CEASED_MS;
+
 /** It describes the past, as a refused connection does once the deploy of the callee is over. */
 export function hasCeased(error: LoggedError, facts: CauseFacts): boolean {
   const { at, state, peers, dependencies } = facts;
-  if (error.source !== 'log' || state === 'exited' || at - error.lastAt <= CEASED_MS) return false;
+  if (state === 'exited') return wasOutlived(error, facts);
+  if (error.source !== 'log' || at - error.lastAt <= CEASED_MS) return false;
   const isAnswered =
     peers.length > 0 &&
     peers.every(({ reach = 'accepted' }) => reach === 'accepted') &&
