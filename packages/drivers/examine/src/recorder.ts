@@ -60,6 +60,8 @@ export interface Run {
   lastCause?: RootCause | undefined;
   /** The last reading of its settings and scripts. */
   files?: { readonly at: number; readonly texts: Promise<ReadonlyMap<string, string>> };
+  /** An examination of a slow start reads the files too, but may run out of time before it has looked at them. */
+  hasLearntCalls?: true;
   /** The last run before it that was well. */
   readonly lastGood: Pick<Run, 'startedAt' | 'component'> | undefined;
 }
@@ -195,7 +197,7 @@ export class Recorder {
       this.habits.survey(view, mounts, at);
       const scope = { view, mounts, skewMs: Date.now() - at };
       void this.files.survey(this.run.startedAt, scope);
-      if (this.run.files === undefined) this.#learnCalls(view, mounts, at);
+      if (!this.run.hasLearntCalls) this.#learnCalls(view, mounts, at);
       this.followLogs(view, mountsNow());
     }
     await this.logs.read(view, this.#stamp, 'sample');
@@ -251,6 +253,7 @@ export class Recorder {
 
   /** A proxy's connections are too brief to be seen, so its settings are read once in each run. */
   #learnCalls({ managed }: SubjectView, mounts: readonly Mount[], at: number): void {
+    this.run.hasLearntCalls = true;
     this.run.files = { at, texts: readDeclaredFiles(managed, mounts) };
     void this.run.files.texts.then(
       (texts) => (this.habits.configured = addressesInFiles(texts.values())),
