@@ -54,6 +54,17 @@ test('a primary that refuses writes holds a first start back only for a while, a
     expect(await untilServing(fleet)).toSatisfy((ms: number) => ms > 15_000 && ms < 60_000);
   }));
 
+test('a first start that waits for the first write of a primary is no outage', () =>
+  withApp(async (fleet) => {
+    const { world } = fleet;
+    for (const each of world.databases!.all) each.refusal = 'it has reached maxmemory';
+    await world.apply({ kind: 'stop-fleet', host: 'a' });
+    await world.apply({ kind: 'start-hosts', hosts: HOSTS });
+    await world.wait(14_000);
+    const { conditions } = await world.status('a');
+    expect(conditions.find(({ id }) => id === 'component/web')).toMatchObject({ state: 'down', expected: true });
+  }));
+
 test('a program that crashes while there is no primary is started again after a while', () =>
   withApp(async (fleet) => {
     const { world } = fleet;

@@ -67,6 +67,9 @@ it('does not call a program quiet that the failure of another is put down to', a
   expect(text).toMatch(/n1 is down: n3 is slow.*n3: it passes its own probes, but makes n1 fail \(likely\)/s);
   expect(text).not.toContain('all quiet');
   expect(printed(agent.engine.why('n2'))).toContain('all quiet');
+  expect(conditionLines(recordingTerminal().paint, 'degraded', agent.engine.conditions())).toContain(
+    '  suspect   n3: it passes its own probes, but makes n1 fail (likely)',
+  );
 });
 
 it('does not call a program quiet that holds the connections which another lacks', async () => {
@@ -127,6 +130,22 @@ it('says neither that nothing has failed nor that all is quiet while requests fa
   expect(status[0]).toBe('  ok: everything runs, but n1 keeps logging new errors');
   expect(agent.engine.why().brief).toEqual(['n1: new errors are being logged, but no failure has been detected so far']);
   expect(printed(agent.engine.why('n2'))).toContain('all quiet');
+});
+
+it('does not call a program quiet whose callee is down, or keeps logging errors beside a passing probe', async () => {
+  const { agent, notices, fail, pass } = await site({ callees: { n1: 'n2', n2: 'n3' }, restartCures: false });
+  await pass(10);
+  notices.push({ subject: 'n2', kind: 'error-surge', isWeak: true, since: 0, summary: 'KeyError', evidence: [], nextStep: '' });
+  await pass(2);
+  const status = conditionLines(recordingTerminal().paint, 'healthy', agent.engine.conditions());
+  expect(status.join('\n')).toMatch(/^ +ok: everything runs, but n2 keeps logging new errors.*KeyError/s);
+  expect(printed(agent.engine.why('n1'))).toMatch(/KeyError.*n1: it runs, but may be affected by n2/s);
+  notices.length = 0;
+  fail('n3');
+  await pass(20);
+  const text = printed(agent.engine.why('n1'));
+  expect(text).toMatch(/n1: it runs, but may be affected by n3.*n3 is down/s);
+  expect(text).not.toContain('all quiet');
 });
 
 it('does not say that all is quiet below the errors that an examination has just found', async () => {

@@ -1,6 +1,8 @@
 // The first lines of `reknit status`: the verdict, and each condition that is not ok with its reason and its next command.
 
 import {
+  blamesOn,
+  describeBlame,
   type Health,
   type HealthCondition,
   noticesToShow,
@@ -22,6 +24,7 @@ export function conditionLines(paint: Paint, health: Health, conditions: readonl
   const problems = health === 'unreachable' ? [] : problemsAmong(conditions);
   const lines = [
     ...problems.flatMap((condition) => linesOf(paint, condition, problems)),
+    ...blamesOn(conditions, conditions).map((each) => `  ${paint.yellow('suspect'.padEnd(STATE_WIDTH))}  ${describeBlame(each)}`),
     ...noticesToShow(conditions).flatMap((notice) => noticeLines(paint, notice)),
     ...warningsAmong(conditions).map((text) => `  ${paint.yellow('warning'.padEnd(STATE_WIDTH))}  ${text}`),
   ];

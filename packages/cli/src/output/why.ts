@@ -1,7 +1,7 @@
 // Prints the short answer of `reknit why`: the account of each failure, and what is being done. What holds now comes before the past.
 
 import type { Why } from '@reknit/engine';
-import { type Account, accountOf, conditionsNamed, describeState, problemsAmong } from '@reknit/health';
+import { type Account, accountOf, conditionsNamed, describeState, problemsAmong, restsOnOldError } from '@reknit/health';
 import type { BaseFact } from '@reknit/model';
 import { type Incident, isAboutCondition, isPlannedChange } from '@reknit/model';
 import { dateTime } from '@reknit/operations/common';
@@ -60,8 +60,8 @@ export function troublesIn({ conditions = [], examinations = [] }: Why): readonl
   const ofInstances = examinations.flatMap((examined) => {
     const { subject, rootCause, facts = [] } = examined;
     const own = conditionsNamed(problems, subject);
-    if (rootCause !== undefined)
-      return own.some((each) => each.rootCause?.name === rootCause.name) ? [] : { about: subject, ...accountOf(examined) };
+    const isTold = own.some((each) => each.rootCause && (each.rootCause.name === rootCause?.name || restsOnOldError(examined)));
+    if (rootCause !== undefined) return isTold ? [] : { about: subject, ...accountOf(examined) };
     const sign = facts.find(({ kind, isCalm }) => !isCalm && (kind === 'error' || kind === 'probe'));
     if (sign === undefined || own.some((each) => each.facts !== undefined)) return [];
     return { about: `${subject} is running, but ${describeSign(sign)}`, facts };

@@ -76,6 +76,7 @@ export const SUBJECT_REPORT = v.object({
   isUnconfirmed: v.optional(v.boolean()),
   isFenced: v.optional(v.boolean()),
   isUnplaced: v.optional(v.boolean()),
+  isDatabase: v.optional(v.boolean()),
   isJob: v.optional(v.boolean()),
   isAwaited: v.optional(v.boolean()),
   refusesWrites: v.optional(v.boolean()),

@@ -15,10 +15,18 @@ const PROXY_SUFFIX = '-proxy';
 export function awaitedDatabases(host: HostContext, subject: string): readonly string[] {
   const dependant = host.supervisors.get(subject);
   if (dependant === undefined || dependant.process !== undefined) return [];
-  return host.policy(subject).dependsOn.filter((need) => {
-    const behind = need.endsWith(PROXY_SUFFIX) ? need.slice(0, -PROXY_SUFFIX.length) : need;
-    return isAwaited(host, proxiesOf(host, behind).length > 0 ? behind : need, dependant);
-  });
+  return host.policy(subject).dependsOn.filter((need) => isAwaited(host, databaseOf(host, need), dependant));
+}
+
+/** True if each database that the subject waits for has a primary. */
+export const hasPrimariesFor = (host: HostContext, subject: string): boolean =>
+  awaitedDatabases(host, subject).every((need) =>
+    host.roles.reportsOf(databaseOf(host, need)).some(({ term }) => term?.serves === true),
+  );
+
+function databaseOf(host: HostContext, need: string): string {
+  const behind = need.endsWith(PROXY_SUFFIX) ? need.slice(0, -PROXY_SUFFIX.length) : need;
+  return proxiesOf(host, behind).length > 0 ? behind : need;
 }
 
 const supervisorsOf = (host: HostContext, component: string): readonly Supervisor[] =>

@@ -1,9 +1,10 @@
 // Gathers the facts of each subject for the judge, and remembers its last answer. It decides nothing itself.
-import { codeAndValues, joined, type Said, said, say } from '@reknit/base/codes';
+import { codeAndValues, joined, means, type Said, said, say } from '@reknit/base/codes';
 import type { AbsenceFacts, ProcessFacts, StopFacts, SubjectFacts } from '@reknit/health';
 import { judgeSubject, type SubjectJudgement } from '@reknit/health';
 import type { Incident } from '@reknit/model';
 import { commandAfterStop, type Reason } from '@reknit/repair';
+import { hasPrimariesFor } from './awaited-databases.js';
 import { DEFECT_NEXT } from './defects.js';
 import type { HostContext } from './host-context.js';
 import type { Living, SubjectView } from './supervisor/contract.js';
@@ -21,6 +22,7 @@ export class SubjectJudge {
   readonly #host: HostContext;
   readonly #viewOf: (subject: string) => SubjectView;
   readonly #previous: WeakMap<Supervisor, SubjectFacts['previous']> = new WeakMap();
+  readonly #awaitsWriteSince: WeakMap<Supervisor, number> = new WeakMap();
 
   constructor(host: HostContext, viewOf: (subject: string) => SubjectView) {
     this.#host = host;
@@ -82,12 +84,25 @@ export class SubjectJudge {
       stop: stopOf(this.#host, supervisor, view),
       isMoving: places.planned?.isEndingInOrder(subject),
       ...(state.kind === 'held' && { awaitedJob: remoteJobs?.unheardBy(subject)[0], roleHold: roles.holdOf(subject) }),
+      awaitsFirstWrite: this.#awaitsFirstWrite(supervisor, restraints),
       unconfirmed: places.objectionTo(subject),
       wasRefused: refusal !== undefined,
       wasGivenUp: view.memory.halt !== undefined,
       isOverdue: state.kind === 'starting' && state.overdue !== undefined,
       placedOn: places.hostOf?.(subject),
     };
+  }
+
+  /** A database without a primary has an outage, which says whether the wait is expected. One that has a primary says nothing. */
+  #awaitsFirstWrite(supervisor: Supervisor, restraints: readonly Reason[]): boolean {
+    const host = this.#host;
+    const { subject, state, incident, handedOver, hasBeenReady } = supervisor;
+    if (state.kind !== 'held' || hasBeenReady || (incident ?? handedOver) !== undefined || restraints.length === 0) return false;
+    if (!restraints.every((each) => means(each, 'restraint.dependency-read-only')) || !hasPrimariesFor(host, subject))
+      return false;
+    const since = this.#awaitsWriteSince.get(supervisor) ?? host.stamp();
+    this.#awaitsWriteSince.set(supervisor, since);
+    return host.stamp() - since < host.settings.readyTimeoutMs;
   }
 }
 

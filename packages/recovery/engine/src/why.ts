@@ -1,10 +1,12 @@
 // Answers why something was done or not done. It shows the last decisions or, if there are none, since when all has been
 // quiet.
 
-import { codeAndValues, hasPart, means, type Said, say } from '@reknit/base/codes';
+import { means, type Said } from '@reknit/base/codes';
 import {
+  blamesOn,
   causeChain,
   conditionsNamed,
+  describeBlame,
   describeBriefly,
   describeCondition,
   type EngineStatus,
@@ -13,6 +15,7 @@ import {
   problemsAmong,
   type SubjectStatus,
   stateOf,
+  troubledCallees,
 } from '@reknit/health';
 import type { BaseFact, LogEnd, RootCause, SubjectNotice } from '@reknit/model';
 import {
@@ -88,10 +91,15 @@ export function whyOf(known: Known, subject?: string): Why {
   const { memory, at, since } = known;
   const named = subject === undefined ? known.conditions : conditionsNamed(known.conditions, known.conditionId ?? subject);
   const broken = brokenBy(named, known.conditions);
-  const blames = blamesOn(named, known);
+  const instancesOf = (component: HealthCondition): readonly string[] =>
+    known.status.subjects.flatMap((each) => (conditionsNamed([component], each.subject).length > 0 ? each.subject : []));
+  // The answer about the whole has all conditions anyway.
+  const asked = subject === undefined ? [] : named;
+  const blames = blamesOn(asked, known.conditions, instancesOf);
   const callers = blames.map(({ caller }) => caller);
+  const callees = asked.flatMap((each) => troubledCallees(each, known.conditions));
   const conditions = [
-    ...new Set([...named, ...broken, ...callers].flatMap((condition) => causeChain(condition, known.conditions))),
+    ...new Set([...named, ...broken, ...callers, ...callees].flatMap((condition) => causeChain(condition, known.conditions))),
   ];
   // The name of a component or of a condition stands for all that belongs to it.
   const isWhole = known.conditionId === undefined || known.conditionId === `component/${subject}`;
@@ -116,6 +124,7 @@ export function whyOf(known: Known, subject?: string): Why {
   const describe = (form: Form): readonly string[] => [
     ...broken.map(describeSuspicion),
     ...blames.map(describeBlame),
+    ...asked.flatMap((each) => describeCallees(each, known.conditions)),
     ...(subject === undefined ? [] : known.status.subjects.filter((each) => concerns(each.subject)).flatMap(describeStay)),
     ...situation({ ...known, conditions: unasked }, { concerns, covered }, at - lastNews, form),
   ];
@@ -144,38 +153,10 @@ const brokenBy = (changed: readonly HealthCondition[], all: readonly HealthCondi
 const describeSuspicion = ({ name, rootCause }: HealthCondition): string =>
   `a change of ${rootCause?.change?.component} is suspected of breaking ${name}`;
 
-interface Blame {
-  readonly callee: HealthCondition;
-  readonly caller: HealthCondition;
+function describeCallees(caller: HealthCondition, all: readonly HealthCondition[]): readonly string[] {
+  const names = troubledCallees(caller, all).map(({ name }) => name);
+  return names.length === 0 ? [] : [`${caller.name}: it runs, but may be affected by ${names.join(', ')}, which it relies on`];
 }
-
-/** Finds the failures that are put down to one of these components, although its own condition is in order. */
-function blamesOn(named: readonly HealthCondition[], { conditions, status }: Known): readonly Blame[] {
-  const callers = problemsAmong(conditions).filter((each) => !named.includes(each));
-  return named
-    .filter(({ kind, state }) => kind === 'component' && state === 'ok')
-    .flatMap((callee) => {
-      const instances = status.subjects.filter(({ subject }) => conditionsNamed([callee], subject).length > 0);
-      return callers
-        .filter(({ rootCause }) => rootCause !== undefined && isBlamed(callee.name, instances, rootCause))
-        .map((caller) => ({ callee, caller }));
-    });
-}
-
-/** A cause may also name the instance that holds the connections or the lock of a service. */
-function isBlamed(name: string, instances: readonly SubjectStatus[], cause: RootCause): boolean {
-  const { blamed, chain = [] } = cause;
-  if (blamed?.kind === 'component' && blamed.name === name) return true;
-  if (chain.slice(1).some(({ component }) => component === name)) return true;
-  const summary = { text: cause.summary, ...codeAndValues(cause) };
-  return (
-    means(summary, 'evidence.consumer', 'evidence.lock-owner') &&
-    instances.some(({ subject }) => hasPart(summary, { text: subject }))
-  );
-}
-
-const describeBlame = ({ callee, caller }: Blame): string =>
-  `${callee.name}: ${say('component.fails-callers', { callers: caller.name }).text} (${caller.rootCause?.confidence})`;
 
 /** An instance of a lost host has its files among the reasons that hold it back. */
 const describeStay = ({ subject, files, isMovable, heldBy }: SubjectStatus): readonly string[] =>

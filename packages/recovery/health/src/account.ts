@@ -28,7 +28,7 @@ const OF_OUTAGE: ReadonlySet<unknown> = new Set(['evidence.none-runs', 'evidence
 /** @param all the present conditions. Without them the account is that of the time of the findings. */
 export function accountOf({ rootCause, tracedCause, facts }: Recorded, all: readonly HealthCondition[] = []): Account {
   const cause = tracedCause ?? rootCause;
-  return { ...(cause && { rootCause: causeAsOfNow(cause, all) }), ...(facts?.length && { facts }) };
+  return { ...(cause && { rootCause: withStartOfStopped(causeAsOfNow(cause, all), all) }), ...(facts?.length && { facts }) };
 }
 
 /** A page about a condition has the deepest cause along its dependencies, and the facts of both ends. */
@@ -121,6 +121,18 @@ function causeAsOfNow(cause: RootCause, all: readonly HealthCondition[]): RootCa
     ...(isAboutOutage && { confidence: 'likely' }),
     ...(name !== undefined && { evidence: cause.evidence.filter(({ code }) => !OF_OUTAGE.has(code)) }),
   };
+}
+
+/** A callee that was stopped on request needs no repair. Its condition has the command that starts it. */
+function withStartOfStopped(cause: RootCause, all: readonly HealthCondition[]): RootCause {
+  const { name, change, chain, blamed } = cause;
+  const root = chain?.at(-1)?.component ?? (blamed?.kind === 'component' ? blamed.name : undefined);
+  const stopped = all.find((each) => each.kind === 'component' && each.name === root && each.isStopped);
+  if (name !== 'dependency-down' || change !== undefined || !stopped?.next) return cause;
+  const step = say('fix.chain.start', { command: stopped.next });
+  const instance = stopped.nextOn && say('instance.on-host', { subject: stopped.name, host: stopped.nextOn });
+  const nextStep = instance ? say('fix.chain.there', { instance, step }) : step;
+  return { ...cause, ...explanationOf({ summary: { text: cause.summary, ...codeAndValues(cause) }, nextStep }) };
 }
 
 const worded = (part: Coded | string): Said =>

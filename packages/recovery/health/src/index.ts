@@ -1,6 +1,7 @@
 export { type Account, accountOf, type Recorded } from './account.js';
 export { type AccountRow, accountRows, sayAbout } from './account-rows.js';
 export { describeBriefly } from './brief.js';
+export { restsOnOldError } from './conditions/ceased-errors.js';
 export { calleesOf } from './conditions/changes.js';
 export {
   BACKUP_ID,
@@ -63,6 +64,7 @@ export {
   stateIn,
 } from './conditions/subject-state.js';
 export { noticesToShow, summarizeHealth } from './conditions/summary.js';
+export { blamesOn, describeBlame, troubledCallees } from './conditions/suspects.js';
 export type { Backend, FileReport, UpstreamsReport } from './conditions/upstreams-report.js';
 export { Publisher } from './incidents/publisher.js';
 export { type Chapter, chapterOf, type Mark, type Span } from './incidents/timeline.js';

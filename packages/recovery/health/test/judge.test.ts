@@ -37,6 +37,7 @@ test.each<[string, Partial<SubjectFacts>, string, string | undefined, boolean]>(
   ['a member that answers no read', { isMember: true, storeRead: { failure: 'no leader' } }, 'down', 'member.no-reads', true],
   ['a full member', { isMember: true, storeRead: {}, signals: [FULL] }, 'degraded', 'member.full', true],
   ['a first start', { phase: 'starting' }, 'starting', 'instance.starting', true],
+  ['a wait for a first write', { phase: 'held', awaitsFirstWrite: true }, 'starting', undefined, true],
   ['a job that runs', { phase: 'starting', isJob: true }, 'starting', 'instance.running', false],
   ['an ordered restart', { phase: 'stopping', incident: ORDERED }, 'starting', 'instance.starting', true],
   ['a start that repairs a crash', { phase: 'starting', incident: CRASH }, 'down', 'instance.detailed', true],
@@ -63,7 +64,7 @@ test.each<[string, Partial<SubjectFacts>, string, string | undefined, boolean]>(
   ['a unit that systemd does not know', { phase: 'held', owner: owner('missing') }, 'down', 'instance.unwell', true],
   ['a unit whose systemd does not answer', { phase: 'held', owner: owner('unknown') }, 'unknown', 'instance.unwell', true],
   ['a process that the agent fails to handle', { defect: { text: 'x', next: 'y' } }, 'degraded', 'instance.defect', false],
-  ['new errors beside passing probes', { notices: surge(true) }, 'running', undefined, false],
+  ['new errors beside passing probes', { notices: surge(true) }, 'running', 'instance.logs-errors', false],
   ['new errors without a probe', { notices: surge(true), isProbed: false }, 'running', 'instance.logs-errors', false],
   ['failed requests beside passing probes', { notices: surge() }, 'running', 'instance.logs-errors', false],
 ])('%s gets its state, its code and whether users are affected', (_, facts, ...expected) => {
@@ -80,6 +81,16 @@ test('the onset of a failure is its earliest evidence, and lasts as long as its 
 
 test('a process that recovers without a restart has been running only since then', () => {
   expect([healthOf({}).since, healthOf({ previous: healthOf({ signals: [FAILING] }) }).since]).toEqual([10_000, NOW]);
+});
+
+test('the last log line is that of the latest exit, and not that of the diagnosis', () => {
+  const diagnosis = { verdict: 'crash', facts: { at: 60_000, lastWords: 'Shutting down' } };
+  const lineWith = (more: object) =>
+    healthOf({ phase: 'waiting', incident: { ...CRASH, subject: 'web-1', diagnosis, ...more } as Incident }).reason?.text;
+  const error = { kind: 'error', subject: 'web-1', quote: ['No module named stripe'] };
+  expect(lineWith({ facts: [{ ...error, at: 61_000 }] })).toMatch(/Shutting down$/);
+  expect(lineWith({ facts: [{ ...error, at: 90_000 }] })).toMatch(/No module named stripe$/);
+  expect(lineWith({ kept: [{ source: 'log', at: 90_000, text: 'cannot boot' }] })).toMatch(/cannot boot$/);
 });
 
 test('a paused repair names the pause, and the command that ends it', () => {

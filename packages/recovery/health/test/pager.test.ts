@@ -109,6 +109,21 @@ describe('an incident that needs a person', () => {
     expect(pages.map(({ alertCode }) => alertCode)).toEqual(Array(3).fill('incident.crash-loop'));
   });
 
+  it('continues its page when the same plan has expired and is offered again', () => {
+    const { during, note } = escalatedAgent();
+    const again = { ...ESCALATED, id: 'n1-y' };
+    const pages = during(4, DOWN, APPROVAL);
+    note({ kind: 'incident', incident: enter(ESCALATED, { kind: 'expired', at: 1, reason: 'it is not promoted' }) });
+    pages.push(...during(18, DOWN));
+    note({ kind: 'incident', incident: again });
+    pages.push(...during(60, DOWN, { ...APPROVAL, incident: again, next: 'reknit approve n1-y' }), ...during(10, OK));
+    expect(pages).toMatchObject([
+      { incident: 'n1-x', outage: true },
+      { incident: 'n1-x', outage: true, isCorrection: true, next: 'reknit approve n1-y' },
+      { incident: 'n1-x', resolved: true },
+    ]);
+  });
+
   it('is not paged again by the next agent, although another page has followed', () => {
     const { during, restart } = escalatedAgent();
     expect([...during(1, DOWN, NEED), ...during(1, DOWN, APPROVAL)]).toHaveLength(2);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { lostByChange } from '../../failover/src/replication/unreplicated.js';
 import { conditionOf } from '../src/conditions/condition.js';
 import { withRoles } from '../src/conditions/roles.js';
-import { duePages, followEpisodes } from '../src/pages/paging.js';
+import { duePages, followEpisodes, isCleared } from '../src/pages/paging.js';
 
 const position = { history: 'one', offset: 9_000_000 };
 const PRIMARY = { data: 'present', role: 'primary', position, replicas: [{ name: 'db-2', offset: position.offset }] };
@@ -37,6 +37,15 @@ test('a primary that a new agent cannot observe is named with the cause, and its
     reason: expect.stringMatching(/^its primary, db-1, cannot be observed.*db-1: maxclients$/),
     roles: [{ role: 'unknown' }, { isStreaming: true }],
   });
+});
+
+test('a database whose roles a new agent has not reported yet is unknown, and its outage is not over', () => {
+  const hosts = [{ name: 'a', isLocal: true, ageMs: 0, report: { subjects: [{ component: 'db', isDatabase: true }] } }];
+  for (const state of ['ok', 'degraded']) {
+    const condition = conditionOf('component', 'db', withRoles({ state, reason: { text: 'it runs' } }, 'db', { hosts }));
+    expect(condition.state).toBe('unknown');
+    expect(isCleared({ conditions: [condition.id], isOutage: true }, [condition], true)).toBe(false);
+  }
 });
 
 test('a replica that cannot be observed is named with the cause', () => {

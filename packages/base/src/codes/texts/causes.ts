@@ -13,6 +13,7 @@ export const CAUSES = {
 
   'fix.chain.look': 'check host {host}, and there run  reknit why {subject}',
   'fix.chain.look-here': 'see  reknit why {subject}',
+  'fix.chain.start': 'run  {command}',
   'fix.chain.there': 'for {instance}: {step}',
   'fix.chain.withheld': 'for the details, run  reknit why {subject}  on host {host}',
   'fix.notice.descriptors': 'look for files or connections that it does not close',

@@ -16,6 +16,7 @@ export const DATABASES = {
   'database.refuses-writes': '{reason}',
   'database.replica-idle': '{name} does not stream from it',
   'database.replica-unobserved': '{name} cannot be observed',
+  'database.roles-unknown': 'its roles are not known yet',
   'database.shut-out': 'no write can be verified',
   'database.unreplicated': 'a change of primary would lose {data}',
   'database.unsteady': 'its primary has failed {count} times in {span} (the last time, {last})',

@@ -145,6 +145,7 @@ export const CAUSES = {
   'fix.certificate-expired': '续期证书，并检查本主机的时钟',
   'fix.chain.look': '检查主机 {host}，并在该主机上运行  reknit why {subject}',
   'fix.chain.look-here': '参见  reknit why {subject}',
+  'fix.chain.start': '运行  {command}',
   'fix.chain.there': '针对 {instance}：{step}',
   'fix.chain.withheld': '在主机 {host} 上运行  reknit why {subject}  查看详情',
   'fix.clock-skew': '用  timedatectl  检查该主机的时间服务',

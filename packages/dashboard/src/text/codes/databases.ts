@@ -16,6 +16,7 @@ export const DATABASES = {
   'database.refuses-writes': '{reason}',
   'database.replica-idle': '{name} 未从主库复制',
   'database.replica-unobserved': '无法观测 {name}',
+  'database.roles-unknown': '角色尚未知',
   'database.shut-out': '无法验证写入',
   'database.unreplicated': '切换主库会丢失 {data}',
   'database.unsteady': '它的主库在 {span} 内故障了 {count} 次（最近一次：{last}）',

@@ -70,6 +70,7 @@ function contextOf(sources: SubjectSources, judged: SubjectJudgement): Partial<S
   const files = isHere ? host.files.of(subject) : host.places.filesOf?.(subject);
   return {
     isJob: view.policy.oneShot,
+    ...(view.policy.replication !== undefined && { isDatabase: true }),
     ...(isAwaitedJob(view, state) && host.jobs.spent(subject) === undefined && { isAwaited: true }),
     ...(keepsHost(files) && { files }),
     ...(view.policy.isOwned && { isOwned: true, ...(view.owner()?.isProbed === false && { isUnprobed: true }) }),

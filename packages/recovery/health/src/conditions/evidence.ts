@@ -54,6 +54,8 @@ export interface SubjectReport {
   readonly isFenced?: boolean | undefined;
   /** This host did not have it last, and cannot ask the store who does. */
   readonly isUnplaced?: boolean | undefined;
+  /** Only its role tells whether it takes writes, and a new agent reports that later than its process. */
+  readonly isDatabase?: boolean | undefined;
   /** It runs to its end instead of serving. */
   readonly isJob?: boolean | undefined;
   /** It is a job that has not finished since its host was started, so its dependants must not start yet. */

@@ -5,7 +5,7 @@
 import type { Millis } from '@reknit/base';
 import { codeAndValues, joined, say, type Wording, withCode } from '@reknit/base/codes';
 import { breached, classOf } from '@reknit/diagnosis';
-import type { Incident, StateName, SubjectNotice } from '@reknit/model';
+import type { Incident, StateName } from '@reknit/model';
 import { badAmong, formatSeconds, isFailingProbe, lastWordsOf, type Signal, saySignal, withLastWords } from '@reknit/model';
 import { reasonOf } from '@reknit/repair';
 import type { Problem, SubjectReport } from './evidence.js';
@@ -15,6 +15,9 @@ import { type SubjectHealth, type SubjectState, serves } from './subject-state.j
 
 /** The start of a dependency excuses a failure for this long. The grace of an outage comes on top. */
 const LASTING_MS: Millis = 20_000;
+
+/** The examination that belongs to a diagnosis has ended within this time. */
+const SAME_LOOK_MS: Millis = 5000;
 
 /** What the conditions need beside the state, to join it with those of other subjects. */
 type Details = Pick<
@@ -142,13 +145,12 @@ function whyWritesFail(signals: readonly Signal[]): Omit<Ruling, 'state'> | unde
   return { reason: { ...say('member.shards-full', { shards: shards.join(', ') }), next }, fullKeyspaces };
 }
 
-/** A healthy program may log errors too. They count if requests fail or work waits, or if no probe says otherwise. */
-const isTellingSurge = ({ kind, isWeak }: SubjectNotice, isProbed: boolean | undefined): boolean =>
-  kind === 'error-surge' && (isWeak !== true || isProbed === false);
-
-/** Log text alone changes no state, because it would page for harmless errors. It does forbid saying that all is well. */
+/**
+ * Log text alone changes no state, because it would page for harmless errors. It does forbid saying that all is well, even beside
+ * a passing probe, which may ask for a path that needs nothing.
+ */
 function whileRunning(facts: SubjectFacts): Ruling {
-  const hasSurge = facts.notices?.some((notice) => isTellingSurge(notice, facts.isProbed));
+  const hasSurge = facts.notices?.some(({ kind }) => kind === 'error-surge');
   return { state: 'running', onset: facts.phaseSince, ...(hasSurge && { reason: advised(facts, say('instance.logs-errors')) }) };
 }
 
@@ -180,7 +182,15 @@ function whileElsewhere({ detail = { text: '' }, restraints = [], placedOn }: Su
 }
 
 /** Its start waits for other work that is under way. */
-function whileAwaited({ subject, isMoving, awaitedJob: job, roleHold }: SubjectFacts): Ruling | undefined {
+function whileAwaited({
+  subject,
+  isMoving,
+  awaitedJob: job,
+  awaitsFirstWrite,
+  detail,
+  roleHold,
+}: SubjectFacts): Ruling | undefined {
+  if (awaitsFirstWrite) return { state: 'starting', reason: detail };
   if (isMoving) return { state: 'starting', reason: say('instance.moving') };
   if (job !== undefined) return { state: 'starting', reason: say('instance.awaits-job', { job }) };
   if (roleHold === undefined) return undefined;
@@ -237,7 +247,18 @@ function describeIncident(incident: Incident): Wording {
   const title = limit === undefined ? known && say(`fault.${known.name}`) : saySignal(limit);
   const fault = request === undefined ? (title ?? evidence) : say('instance.ordered', { action: request.action, by: request.by });
   const text = say('instance.detailed', { state: fault, detail: phase.kind });
-  return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, lastWordsOf(incident));
+  return phase.kind === 'verifying' && incident.attempt <= 1 ? text : withLastWords(text, latestWordsOf(incident));
+}
+
+/** A diagnosis is not repeated for each restart, so later exits and examinations may have seen newer lines. */
+function latestWordsOf(incident: Incident): string | undefined {
+  const { subject, diagnosis, facts = [], kept = [] } = incident;
+  const diagnosed = lastWordsOf(incident);
+  const isLater = ({ at }: { readonly at: number }): boolean => at - (diagnosis?.facts.at ?? at) > SAME_LOOK_MS;
+  const errors = facts.filter((each) => each.kind === 'error' && each.subject === subject && !each.isCalm && isLater(each));
+  const [newest] = errors.toSorted((a, b) => b.at - a.at);
+  const lines = kept.filter((each) => each.source === 'log' && isLater(each)).map(({ text }) => text);
+  return newest?.quote?.[0] ?? (lines.includes(diagnosed ?? '') ? diagnosed : (lines.at(-1) ?? diagnosed));
 }
 
 const STATES_OF_PHASES: Readonly<Record<StateName, SubjectState>> = {

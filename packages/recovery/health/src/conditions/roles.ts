@@ -20,7 +20,8 @@ interface Known {
   readonly observation: RoleReport['observation'];
 }
 
-export function withRoles(base: Judgement, component: string, { hosts, isStarting }: HealthEvidence): Judgement {
+export function withRoles(base: Judgement, component: string, evidence: HealthEvidence): Judgement {
+  const { hosts, isStarting } = evidence;
   const all = hosts.flatMap((host) =>
     (host.report?.replicas ?? [])
       .filter((report) => report.component === component)
@@ -30,7 +31,7 @@ export function withRoles(base: Judgement, component: string, { hosts, isStartin
       }),
   );
   const [first] = all;
-  if (first === undefined) return base;
+  if (first === undefined) return withoutRoles(base, component, evidence);
   const epoch = Math.max(...all.map(({ report }) => report.epoch));
   const primary = all.find(
     ({ report, observation }) => report.epoch === epoch && report.term?.serves === true && observation?.role === 'primary',
@@ -59,6 +60,19 @@ export function withRoles(base: Judgement, component: string, { hosts, isStartin
   const isUninformed = epoch > 0 && declared.length > all.length && others.length > 0 && others.every(isUnheard);
   const start = isStarting !== true ? 'over' : isUninformed ? 'uninformed' : 'under-way';
   return { ...withoutPrimary(base, all, epoch, start, unobserved), roles };
+}
+
+/** A process that answers is no evidence that a database takes writes. It may be a replica without a primary. */
+function withoutRoles(base: Judgement, component: string, { hosts, isStarting }: HealthEvidence): Judgement {
+  const isDatabase = hosts.some(({ report }) => report?.subjects.some((each) => each.component === component && each.isDatabase));
+  if (!isDatabase || base.outage) return base;
+  return {
+    ...base,
+    state: 'unknown',
+    reason: joined([say('database.roles-unknown'), base.reason]),
+    next: base.next ?? `reknit why ${component}`,
+    expected: base.state === 'ok' ? isStarting : base.expected,
+  };
 }
 
 const isUnheard = ({ ageMs }: HostEvidence): boolean => ageMs === undefined;

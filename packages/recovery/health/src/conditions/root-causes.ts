@@ -2,8 +2,10 @@
 // confirmed cause of a caller's failure, is degraded and explains that failure, so that all its callers share one page.
 import { codeAndValues, joined, say } from '@reknit/base/codes';
 import { accountOf } from '../account.js';
+import { withPresentErrors } from './ceased-errors.js';
 import { withBlamedChanges } from './changes.js';
 import { conditionId, type HealthCondition, reasonIn } from './condition.js';
+import { withJointOutages } from './joint-outages.js';
 import type { KnownSubject } from './subjects.js';
 
 export function withRootCauses(
@@ -28,7 +30,8 @@ export function withRootCauses(
     const cause = subjects.filter(({ component = '' }) => conditionId('component', component) === causedBy);
     return cause.length > 0 && failing.some((each) => failsApart(each, cause)) ? alone : own;
   });
-  return found
+  return withJointOutages(found)
+    .map((each) => withPresentErrors(each, found))
     .map((each) => withBlamedChanges(each, found))
     .map((each) => (each.rootCause === undefined ? each : { ...each, ...accountOf(each, found) }));
 }

@@ -63,6 +63,8 @@ export interface AbsenceFacts {
   readonly isMoving?: boolean | undefined;
   /** The job of another host that it waits for. */
   readonly awaitedJob?: string | undefined;
+  /** Its first start waits, within the limit of a start, for the first write of a database that has a primary. */
+  readonly awaitsFirstWrite?: boolean | undefined;
   readonly roleHold?: RoleHold | undefined;
   /** Why this host may not start it yet, although it is placed here. */
   readonly unconfirmed?: string | undefined;

@@ -1,6 +1,6 @@
 // Decides how severe a page is, which components it concerns, and so which channels get it. Pure.
 import type { HumanPage as Page, PageAudience } from '@reknit/model';
-import type { HealthCondition } from '../conditions/condition.js';
+import { causeChain, type HealthCondition } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
 import { covers, effectsOf, isPageable, isUrgent } from './paging.js';
 
@@ -19,9 +19,16 @@ const isCritical = (condition: HealthCondition): boolean =>
 const componentOf = ({ id, kind, name }: HealthCondition): readonly string[] =>
   kind === 'component' || (kind === 'backup' && id !== kind) || (kind === 'revision' && name !== 'fleet') ? [name] : [];
 
-export const audienceOfConditions = (conditions: readonly HealthCondition[]): PageAudience => ({
+/** Returns the components to which a failure was traced. Their teams must hear of it, even if their own probes pass. */
+export const rootsOf = (lead: HealthCondition | undefined, all: readonly HealthCondition[]): readonly string[] =>
+  (lead === undefined ? [] : causeChain(lead, all)).flatMap((each) => [
+    ...(each.kind === 'component' ? [each.name] : []),
+    ...(each.rootCause?.chain ?? []).map(({ component }) => component),
+  ]);
+
+export const audienceOfConditions = (conditions: readonly HealthCondition[], roots: readonly string[] = []): PageAudience => ({
   severity: conditions.some(isCritical) ? 'critical' : 'warning',
-  components: conditions.flatMap(componentOf),
+  components: [...conditions.flatMap(componentOf), ...roots],
 });
 
 /** The audience of an incident only grows, so whoever has heard of it also hears how it goes on. */
@@ -37,7 +44,8 @@ export function audienceOfPage(
   component: string | undefined,
 ): PageAudience {
   const named = all.filter(({ id }) => ids.includes(id));
-  return joinAudiences(audienceOfConditions([...named, ...effectsOf(named[0], all).filter(isPageable)]), {
+  const roots = named.flatMap((each) => rootsOf(each, all));
+  return joinAudiences(audienceOfConditions([...named, ...effectsOf(named[0], all).filter(isPageable)], roots), {
     severity: named.length > 0 && outage !== true ? 'warning' : 'critical',
     components: component === undefined ? [] : [component],
   });

@@ -4,9 +4,10 @@ import { isSpecific, templateOf } from '@reknit/diagnosis';
 import type { BaseFact, HumanPage as Page, RootCause } from '@reknit/model';
 import { type Incident, isAboutCondition, isFinal } from '@reknit/model';
 import { type Account, accountAlong, accountOf, isRefuted } from '../account.js';
-import type { HealthCondition } from '../conditions/condition.js';
+import { causeChain, type HealthCondition } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
-import { audienceOfConditions, isMeantFor, untoldUnder, withAudience } from './audience.js';
+import { failsWith } from '../conditions/joint-outages.js';
+import { audienceOfConditions, isMeantFor, rootsOf, untoldUnder, withAudience } from './audience.js';
 import type { Doubt } from './contract.js';
 import { isLasting } from './paging.js';
 import type { Draft, Review } from './review.js';
@@ -70,14 +71,18 @@ function correctAccount(review: Review, open: OpenPage): Doubt {
   const wasRelieved = before?.wasRelieved === true || lead.state === 'ok';
   // An outage has a page of its own if it lasts, and a milder page must not announce it.
   const isOutdated = page.outage ? !lead.outage && !failsWhileUp(lead) : lead.outage || isFinal(incident);
-  if (isOutdated || lead.expected) return { wasRelieved, wrongSince: new Map() };
+  if (isOutdated || lead.expected || isToldByCallee(review, lead)) return { wasRelieved, wrongSince: new Map() };
   const present = accountAlong(lead, conditions);
+  const better = betterCauseOf(review, open, present);
+  // A mere error often gives way to a known cause within seconds, so it waits like a correction.
+  const isHasty = better !== undefined && isMereError(better.rootCause);
   const corrections = correctionsOf(review, open, present);
+  if (isHasty) corrections.push({ about: 'finding', turn: better.turn });
   const wrongSince = new Map(corrections.map(({ about }) => [about, before?.wrongSince.get(about) ?? now]));
   const due = corrections
     .filter(({ about }) => (wasRelieved && about === 'cause') || now - wrongSince.get(about)! >= STEADY_MS)
-    .map(({ turn }): FurtherPage => ({ ...present, turn, isCorrection: true }));
-  for (const further of [...betterCauseOf(open, present, conditions), ...due]) {
+    .map(({ about, turn }): FurtherPage => (about === 'finding' && better ? better : { ...present, turn, isCorrection: true }));
+  for (const further of [...(better === undefined || isHasty ? [] : [better]), ...due]) {
     const { rootCause } = further;
     if (rootCause && isAboutCondition(incident) && !isFinal(incident) && isBetterCause(rootCause, incident.rootCause))
       review.incidentChanges.push({ kind: 'root-cause', id: incident.id, rootCause });
@@ -86,17 +91,37 @@ function correctAccount(review: Review, open: OpenPage): Doubt {
   return { wasRelieved, wrongSince };
 }
 
-function betterCauseOf({ page, incident }: OpenPage, present: Account, all: readonly HealthCondition[]): readonly FurtherPage[] {
+/** Two pages have turned out to be about one outage. That of the callee tells what is found later, and names its callers. */
+function isToldByCallee({ input: { conditions }, memory }: Review, lead: HealthCondition): boolean {
+  const callees = causeChain(lead, conditions).filter((each) => failsWith(lead, each, conditions));
+  return memory.open.some(({ isOutage, conditions: [id] }) => isOutage && callees.some((each) => each.id === id));
+}
+
+function betterCauseOf(review: Review, { page, incident }: OpenPage, present: Account): FurtherPage | undefined {
   // The record keeps its best cause, which may be the very one that a correction has replaced.
   const isRecordCurrent = !isAboutCondition(incident) && !isFinal(incident) && !page.isCorrection;
-  const { rootCause } = isRecordCurrent ? accountOf(incident, all) : present;
-  if (rootCause === undefined || !isBetterCause(rootCause, page.rootCause)) return [];
-  return [{ ...present, rootCause, turn: `${rootCause.confidence}-${rootCause.change === undefined ? 'cause' : 'change'}` }];
+  const { rootCause } = isRecordCurrent ? accountOf(incident, review.input.conditions) : present;
+  if (rootCause === undefined || !isBetterCause(rootCause, page.rootCause)) return undefined;
+  if (isMereError(rootCause) && hasToldErrors(page, { ...present, rootCause }, review.input.wall)) return undefined;
+  const turn = `${rootCause.confidence}-${rootCause.change === undefined ? 'cause' : 'change'}`;
+  const isCorrection = page.rootCause !== undefined && page.rootCause.name !== rootCause.name && !isMereError(page.rootCause);
+  return { ...present, rootCause, turn, ...(isCorrection && { isCorrection }) };
+}
+
+const isMereError = (cause: RootCause | undefined): boolean => cause?.name === 'new-error' && cause.change === undefined;
+
+const isSameError = (one: BaseFact, other: BaseFact): boolean =>
+  templateOf(one.quote?.[0] ?? '') === templateOf(other.quote?.[0] ?? '');
+
+/** The page quotes the error that the account would begin with. */
+function hasToldErrors(page: Page, account: Account, wall: number): boolean {
+  const [first] = quotedErrors(account, wall);
+  return first !== undefined && quotedErrors(page, page.at).some((each) => isSameError(each, first));
 }
 
 function isBetterCause(cause: RootCause, told: RootCause | undefined): boolean {
   if (told === undefined || (cause.change !== undefined && told.change === undefined)) return true;
-  if (told.name === cause.name) return false;
+  if (told.name === cause.name || (isSpecific(told) && isMereError(cause))) return false;
   // The page stands for the whole chain, so it must name what is found there.
   if (cause.chain !== undefined && (cause.chain.at(-1)?.component !== told.chain?.at(-1)?.component || isSpecific(cause)))
     return true;
@@ -104,17 +129,23 @@ function isBetterCause(cause: RootCause, told: RootCause | undefined): boolean {
 }
 
 interface Correction {
-  readonly about: 'cause' | 'state' | 'error';
+  readonly about: 'cause' | 'state' | 'error' | 'finding';
   readonly turn: string;
 }
 
 /** Returns the ways in which the page is wrong at this moment. */
-function correctionsOf(review: Review, { page, lead }: OpenPage, present: Account): readonly Correction[] {
+function correctionsOf(review: Review, { page, lead }: OpenPage, present: Account): Correction[] {
   const { conditions, wall } = review.input;
   // While other instances serve, the condition's account may be that of another instance than the paged one.
   if (!lead.outage && !failsWhileUp(lead)) return [];
   const corrections: Correction[] = [];
-  if (hasCauseChanged(page.rootCause, present.rootCause, conditions))
+  // A guess about the error that a second page has told is not worth a third.
+  const isRepeat =
+    isMereError(page.rootCause) &&
+    present.rootCause?.confidence === 'likely' &&
+    review.isUsed(`${page.incident}/likely-cause`) &&
+    hasToldErrors(page, present, wall);
+  if (hasCauseChanged(page.rootCause, present.rootCause, conditions) && !isRepeat)
     corrections.push({ about: 'cause', turn: `corrected-${present.rootCause?.name ?? 'unknown'}` });
   const isToldByOther = review.memory.open.some(({ conditions: [id], isOutage }) => id === lead.id && !isOutage);
   if (page.outage && !lead.outage && page.code !== lead.code && !isToldByOther)
@@ -130,15 +161,15 @@ const failsWhileUp = ({ refusesWrites, failsClients, notices = [] }: HealthCondi
 
 /** The first error that the page quotes has ceased, and one lasts that the page does not quote. */
 function hasErrorChanged(page: Page, present: Account, wall: number): boolean {
-  const isSame = (one: BaseFact, other: BaseFact): boolean =>
-    templateOf(one.quote?.[0] ?? '') === templateOf(other.quote?.[0] ?? '');
   const told = quotedErrors(page, page.at);
   const [first] = told;
-  const lasting = quotedErrors(present, wall).find(
-    (each) => each.kind === 'error' && !each.isCalm && wall - each.at < STEADY_MS && !told.some((known) => isSame(known, each)),
+  const quoted = quotedErrors(present, wall);
+  const lasting = quoted.find(
+    (each) =>
+      each.kind === 'error' && !each.isCalm && wall - each.at < STEADY_MS && !told.some((known) => isSameError(known, each)),
   );
-  if (first === undefined || lasting === undefined) return false;
-  return !present.facts?.some((each) => isSame(each, first) && !each.isCalm && lasting.at - each.at <= CEASED_MS);
+  if (first === undefined || lasting === undefined || isSameError(first, quoted[0] ?? lasting)) return false;
+  return !present.facts?.some((each) => isSameError(each, first) && !each.isCalm && lasting.at - each.at <= CEASED_MS);
 }
 
 /** The callee that the page calls down serves, or the failure has another known cause by now. A mere error refutes nothing. */
@@ -169,7 +200,7 @@ function widenAudience(review: Review, open: OpenPage, alarm: Alarm): void {
   if (page.audiences === undefined || incident.acknowledged !== undefined) return;
   const lasting = conditions.filter((each) => isLasting(each, review.memory.episodes, now));
   const covered = untoldUnder(alarm, lasting, { open: review.memory.open, conditions });
-  const audiences = withAudience(page.audiences, audienceOfConditions(covered));
+  const audiences = withAudience(page.audiences, audienceOfConditions(covered, rootsOf(lead, conditions)));
   if (audiences === page.audiences || !channels.some((each) => isMeantFor({ audiences, isWidening: true }, each))) return;
   const effects = covered.filter((each) => each !== lead && each.causedBy !== undefined);
   follow(review, open, {

@@ -60,7 +60,7 @@ function isStillFailing(review: Review, page: Page): boolean {
   if (lead === undefined) return false;
   // An instance may be back before clients are served. Those that still fail get a page of their own if this one is a warning.
   const isCritical = page.outage === true || page.audiences?.at(-1)?.severity === 'critical';
-  if (lead.outage === true || (isCritical && isUrgent(lead))) return true;
+  if (lead.outage === true || (isCritical && (isUrgent(lead) || lead.state === 'unknown'))) return true;
   // A primary that has just been promoted may hang.
   const primary = lead.roles?.find(({ role }) => role === 'primary')?.subject;
   const isFailing = (report: SubjectReport): boolean => report.subject === primary && stateIn(report) === 'down';

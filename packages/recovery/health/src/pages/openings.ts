@@ -57,7 +57,8 @@ const commandFor = ({ next, nextOn }: HealthCondition): string =>
 export function openForDecisions(review: Review): void {
   const { open } = review.before;
   for (const need of dueNeeds(review).filter((each) => !isFailureReport(review, each))) {
-    const { id, subject } = need.incident;
+    const { subject } = need.incident;
+    const id = pagedAs(review, need);
     // It reports the outage only if no other page does. Pages that were sent together cover each other, so a page that has
     // reported the outage before goes on doing so.
     const hasReported = open.some(({ incident, isOutage }) => incident === id && isOutage);
@@ -65,6 +66,21 @@ export function openForDecisions(review: Review): void {
     const isLeftToOthers = own !== undefined && !hasReported && isCovered(review, need, open);
     openForNeed(review, need, isLeftToOthers ? { conditions: [own], isOutage: false } : scopeOf(review, subject));
   }
+}
+
+/**
+ * Returns the incident under which a need is paged. A plan that has expired and is offered again continues its open page, because
+ * only the command to approve it has changed.
+ */
+function pagedAs({ openPages, input }: Review, need: Need): string {
+  const { id, subject } = need.incident;
+  if (need.kind !== 'approval' || openPages.has(id)) return id;
+  const earlier = openPages.values().find((page) => {
+    const { phase, acknowledged } = input.incidents.get(page.incident) ?? {};
+    const isSamePlan = page.key.endsWith(`/${need.fingerprint}`) || input.usedKeys.has(`${page.incident}/${need.fingerprint}`);
+    return page.subject === subject && page.outage && phase?.kind === 'expired' && acknowledged === undefined && isSamePlan;
+  });
+  return earlier?.incident ?? id;
 }
 
 /** Pages the failures that the engine cannot repair, unless another page tells of their cause. */
@@ -141,8 +157,10 @@ function openForNeed(review: Review, need: Need, scope: Scope): void {
   );
   const refusal = isFailureReport(review, need) && own !== undefined && refusesWrites(review, own) ? own : undefined;
   const next = refusal === undefined ? (need.next ?? commandByHand(incident, need.reason)) : (refusal.next ?? 'reknit status');
+  const paged = pagedAs(review, need);
   const draft = {
-    ...{ key: keyOf(need), incident: id, subject, verdict: diagnosis?.verdict, lastWords },
+    ...{ key: keyOf(need), incident: paged, subject, verdict: diagnosis?.verdict, lastWords },
+    ...(paged !== id && { isCorrection: true as const }),
     code: refusal?.code ?? withCode(need.reason, 'page.repair-failed').code,
     next: commandInViewOf(account.rootCause, next, subject),
   };

@@ -3,6 +3,7 @@
 import type { Millis } from '@reknit/base';
 import { type ConditionKind, causeChain, type HealthCondition, problemsAmong } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
+import { failsWith } from '../conditions/joint-outages.js';
 
 /** Finding an outage takes up to 7 s, and its page is promised within 20 s. Most restarts are over sooner. */
 const OUTAGE_GRACE_MS: Millis = 10_000;
@@ -108,6 +109,10 @@ function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly Heal
   if (lead?.kind === 'store' && lead.outage && condition.kind === 'component' && causeOf(lead, all) === causeOf(condition, all))
     return true;
   if (lead && outsideServiceOf(lead) !== undefined) return causeOf(lead, all) === causeOf(condition, all);
+  // The links of one chain are found down one after another, and their findings differ for a while. A database pages for itself.
+  const isOneChain =
+    lead && condition.roles === undefined && (failsWith(lead, condition, all) || failsWith(condition, lead, all));
+  if (isOneChain && causeOf(lead, all) === causeOf(condition, all)) return true;
   if (lead?.rootCause?.chain === undefined || lead.causedBy === undefined || condition.kind !== 'component') return false;
   return lead.rootCause.name === condition.rootCause?.name && causeOf(lead, all) === causeOf(condition, all);
 }

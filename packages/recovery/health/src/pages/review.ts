@@ -103,7 +103,7 @@ export class Review {
     // The page about a condition tells what has been done about its instances.
     const incident =
       page.resolved || (record !== undefined && !isAboutCondition(record))
-        ? record
+        ? (background.incident ?? record)
         : incidents
             .values()
             .find((each) => lead !== undefined && !isFinal(each) && subjects.componentOf(each.subject) === lead.name);
