@@ -79,6 +79,8 @@ export async function testSideBySide(commit: string): Promise<void> {
       bench.write('next.mjs', NEXT_FORMATS);
       bench.write('reknit.yaml', { fleet: bench.section(HOSTS, port + 40), cluster: { nodes: 3, clientPort: port } });
       await bench.startHosts(HOSTS, released);
+      // A new cluster of the release takes a moment to reach its level, and below that no newer member joins it.
+      await expect.poll(levels).toMatchObject(HOSTS.map(() => ({ level })));
       const expectCleanHistory = startCheckedLoad(endpoints, 3);
 
       await change('b', 'next');
