@@ -218,7 +218,7 @@ export class FactCollection {
       this.#add({ hidesCrash: true });
     const logged = final
       ?.filter((block) => !hasServed(this.run) || !logs.errors.isUsual(block, since))
-      .map((block) => once('log', block));
+      .map((block) => ({ ...once('log', block), readAt: logs.errors.lastReadAt(block) }));
     logs.secrets.search(this.#probe?.answer.body ?? '');
     // A health page names its checks as it likes, so it is read as plain text.
     const body = (this.#probe?.answer.body ?? '')

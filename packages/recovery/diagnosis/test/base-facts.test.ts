@@ -193,9 +193,10 @@ describe('an error that has ceased', () => {
   const errors = errorsOf([70_000, 'FATAL:  password authentication failed'], [99_000, 'FATAL:  the file contains errors']);
 
   test('is not that of a later exit, if the probes have passed in between', () => {
-    expect(factsOf({ state: 'exited', errors, wellUntil: 90_000 })).toMatchObject([
+    const final = errors.map((each, linesAfter) => ({ ...each, linesAfter, lastAt: NOW, readAt: each.lastAt }));
+    expect(factsOf({ state: 'exited', errors: final, wellUntil: 90_000 })).toMatchObject([
       { code: 'fact.before-exit', quote: ['FATAL:  the file contains errors'] },
-      { code: 'fact.once', isCalm: true },
+      { code: 'fact.once', isCalm: true, at: 70_000 },
     ]);
   });
 

@@ -78,7 +78,7 @@ function ofError(error: LoggedError, facts: CauseFacts): Found {
   const others = [...lines, ...details].filter((line) => !REDUNDANT.test(line));
   return {
     kind: severity === 'remark' ? 'output' : 'error',
-    at: error.lastAt,
+    at: (wasOutlived(error, facts) ? error.readAt : undefined) ?? error.lastAt,
     ...frequencyOf(error, facts),
     quote: [...new Set([headline, ...others])].slice(0, QUOTED_LINES_MAX),
     ...(frames && { frames }),

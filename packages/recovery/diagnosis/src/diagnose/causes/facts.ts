@@ -5,6 +5,8 @@ import type { ErrorBlock } from './log/error-blocks.js';
 import type { NewLine } from './log/new-lines.js';
 
 export interface LoggedError extends ErrorBlock {
+  /** The last lines of a process all have the time of its exit. This tells when one of them was read in fact. */
+  readonly readAt?: number | undefined;
   /** `system` is the reason why the program could not be started. */
   readonly source: 'log' | 'probe' | 'system';
   readonly count: number;

@@ -144,6 +144,11 @@ export class ErrorHistory {
     return template !== undefined && this.#ifNew(template, since) === undefined;
   }
 
+  /** Returns when this error was last read, if it ever was. */
+  lastReadAt(block: ErrorBlock): number | undefined {
+    return this.#templates.get(keyOf(block))?.counts.at(-1)?.period.to;
+  }
+
   /** Returns the new errors that keep coming. They stay new for as long as they do. */
   trackSurges(since: number, now: number): readonly LoggedError[] {
     return [...this.#templates.values()].flatMap((template) => {

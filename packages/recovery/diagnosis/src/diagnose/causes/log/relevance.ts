@@ -63,8 +63,8 @@ export const isNews = (error: LoggedError, facts: CauseFacts): boolean =>
   ![isCommentary, isRoutine, isOwnDoing].some((holds) => holds(error, facts));
 
 /** The program passed its probes after this error, so it did not exit with it. */
-export const wasOutlived = ({ source, lastAt }: LoggedError, { state, wellUntil = 0 }: CauseFacts): boolean =>
-  source === 'log' && state === 'exited' && wellUntil > lastAt + CEASED_MS;
+export const wasOutlived = ({ readAt, linesAfter }: LoggedError, { state, wellUntil = 0 }: CauseFacts): boolean =>
+  state === 'exited' && readAt !== undefined && linesAfter > 0 && wellUntil > readAt + CEASED_MS;
 
 /** It describes the past, as a refused connection does once the deploy of the callee is over. */
 export function hasCeased(error: LoggedError, facts: CauseFacts): boolean {
