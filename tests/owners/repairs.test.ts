@@ -109,7 +109,9 @@ describe.concurrent('an agent that repairs a container', () => {
     await hang('wary');
     await vi.waitFor(async () => expect(await watched.reknit('incidents')).toContain('resolved'), SOON);
     // The exit that it has caused is no crash.
-    expect(JSON.parse(await watched.reknit('incidents --json')).incidents).toMatchObject([{ diagnosis: { verdict: 'hang' } }]);
+    // A slow restart is also paged as an outage, whose incident is about the component.
+    const { incidents } = JSON.parse(await watched.reknit('incidents --json'));
+    expect(incidents.filter(({ subject }) => subject === 'wary-1')).toMatchObject([{ diagnosis: { verdict: 'hang' } }]);
     expect([await watched.starts('wary'), await policyAtDocker('wary')]).toEqual([2, 'no']);
     await watched.reknit('down');
   });
