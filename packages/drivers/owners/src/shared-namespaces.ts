@@ -63,8 +63,8 @@ export class SharedNamespaces {
       return creators.some((each, at) => typeof each === 'object' && each.Id === Id && !isOfHost(each, NAMESPACES[at]!));
     };
     const others = summaries.filter((each) => ['running', 'paused'].includes(each.State) && !loners.has(each.Id));
-    // A container about which Docker gives no answer must not prevent the repair of all others.
-    const areSharers = await Promise.all(others.map((each) => shares(each).catch(() => false)));
+    // A container about which Docker gives no answer may be one, and is checked after the restart.
+    const areSharers = await Promise.all(others.map((each) => shares(each).catch(() => true)));
     this.#loners = loners;
     return others.flatMap((each, at) => (areSharers[at] ? namesIn(each)[0]! : [])).toSorted();
   }

@@ -223,7 +223,7 @@ export class OwnedService {
     await this.#findRisk(living, await this.#options.owner.dependantsOf(this.#followed.name).catch(() => []));
   }
 
-  async restart({ process, isSilent = false }: Order): Promise<ActOutcome> {
+  async restart({ process, isSilent = false, isRiskKnown = false }: Order): Promise<ActOutcome> {
     const { owner } = this.#options;
     const { living, dependants } = this;
     if (process !== undefined && (living?.process.pid !== process.pid || living.process.startTime !== process.startTime))
@@ -231,9 +231,8 @@ export class OwnedService {
     try {
       const { name } = this.#followed;
       const affected = process === undefined ? [] : await owner.dependantsOf(name);
-      // The engine has weighed a known risk. One that is found only now makes it ask again.
-      const newRisk =
-        living !== undefined && !isSilent && this.#risk === undefined ? await this.#findRisk(living, affected) : undefined;
+      // A risk that was found after the engine's decision makes it ask again.
+      const newRisk = living !== undefined && !isSilent && !isRiskKnown ? await this.#findRisk(living, affected) : undefined;
       if (newRisk !== undefined) return { kind: 'busy', detail: newRisk.text };
       this.#isRestarting = true;
       const outcome = await dependants.around(affected, () =>
@@ -440,7 +439,7 @@ export class OwnedService {
     const declaration = this.#declaration;
     // systemd gives its times in whole seconds.
     const question = { ...this.#followed, config, since: since + 1000, hasCheck: hooks?.check !== undefined };
-    this.#risk = declaration && (await findRisk({ ...question, declaration, dependants }));
+    this.#risk = await findRisk({ ...question, declaration, dependants });
     return this.#risk;
   }
 

@@ -12,7 +12,7 @@ const ENTRIES_MAX = 200;
 const SETTINGS_DIRECTORY = /^\/etc\/.|\/(?:conf|config|conf\.d)$/;
 
 export interface RiskQuestion extends ServiceName {
-  readonly declaration: ServiceDeclaration;
+  readonly declaration: ServiceDeclaration | undefined;
   /** The running services that depend on its process. */
   readonly dependants: readonly string[];
   /** The files that `config:` names. */
@@ -42,7 +42,7 @@ export async function findRisk(question: RiskQuestion): Promise<Message | undefi
     return kind === 'unit'
       ? say('owner.restarts-others', { owner: OWNER_NAMES[kind], names })
       : say('owner.cuts-off-others', { names });
-  if (hasCheck) return undefined;
+  if (hasCheck || declaration === undefined) return undefined;
   const path = declaration.hasUnloadedEdits
     ? (declaration.files[0] ?? name)
     : await findEdited(new Set([...config, ...settingsOf(question, declaration)]), since, readMounts());

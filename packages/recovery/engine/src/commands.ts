@@ -238,7 +238,7 @@ async function actOnce({ host, supervisor }: Task, command: Of<'act'>): Promise<
   }
 }
 
-function orderOf(host: HostContext, { run, incident }: Of<'act'>): Order {
+function orderOf(host: HostContext, { run, incident, isRiskKnown }: Of<'act'>): Order {
   const { action, step, attempt, startedAt, epoch, process } = run;
   const { grounds, steps } = incident.plan ?? {};
   const command = steps?.[step]?.command;
@@ -251,6 +251,7 @@ function orderOf(host: HostContext, { run, incident }: Of<'act'>): Order {
     expiresAt: host.runtime.clock.wall() + ORDER_MS - Math.abs(host.stamp() - startedAt),
     process,
     ...(action === 'restart' && incident.diagnosis?.facts.silence !== undefined ? { isSilent: true } : {}),
+    ...(isRiskKnown && { isRiskKnown }),
     ...(discardsData(incident.request?.action) ? { isRequested: true } : {}),
     ...(grounds === undefined ? {} : { grounds }),
     ...(command === undefined ? {} : { command }),

@@ -149,6 +149,8 @@ export interface Order {
   readonly process: ProcessIdentity | undefined;
   /** For `restart`: the process no longer answers, so its restart puts no service at risk. */
   readonly isSilent?: boolean;
+  /** For `restart`: the owner's report showed a risk when this was decided, so that risk has been weighed. */
+  readonly isRiskKnown?: boolean;
   /** An operator has asked to discard the data. The possible loss was checked then, or is accepted. */
   readonly isRequested?: boolean;
   /** The state that the approved plan rests on, as the driver has named it. If that has changed, the order must be refused. */

@@ -240,7 +240,13 @@ export type Change =
   /** A fence of what another host may start. It does not wait for the journal's disk. */
   | { readonly kind: 'evict'; readonly process: ProcessIdentity; readonly for: 'move' | 'nothing' }
   /** An action of the driver, or a move to another host. */
-  | { readonly kind: 'act'; readonly run: StepRun; readonly incident: Incident; readonly asker: Asker }
+  | {
+      readonly kind: 'act';
+      readonly run: StepRun;
+      readonly incident: Incident;
+      readonly asker: Asker;
+      readonly isRiskKnown?: true;
+    }
   | ({ readonly kind: 'hook'; readonly incident: Incident | undefined } & HookPurpose);
 
 type HookPurpose =

@@ -320,7 +320,8 @@ function act(step: Step, run: StepRun, how: 'new' | 'resumed' = 'new'): void {
 /** The answer counts as long as the step is under way, also if the process exits as it was ordered to. */
 export function order(step: Step, run: StepRun, delayMs: Millis = 0): void {
   record.acted(step);
-  step.send({ kind: 'act', run, incident: step.incident, asker: step.asker }, ['phase'], delayMs);
+  const risk = run.action === 'restart' && step.view.owner()?.risk !== undefined && { isRiskKnown: true as const };
+  step.send({ kind: 'act', run, incident: step.incident, asker: step.asker, ...risk }, ['phase'], delayMs);
 }
 
 /** A driver's action is in this agent's hands, or about to be tried again. */
