@@ -15,7 +15,7 @@ const PARTS = 4;
 
 const USAGE = `npm run test:release -- [--part N | --since COMMIT] [WORD...] [--list]
 
-Runs the tiers quick, gate and release, in about two hours on two processors.
+Runs the tiers quick, gate and release, which takes over three hours on two processors.
 The results stay in ${RESULTS}, and the count at the end covers all that are there.
 Only a run without arguments begins that file anew.
 
