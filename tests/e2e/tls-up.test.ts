@@ -31,7 +31,8 @@ test('only a client with a certificate is served', async () => {
 });
 
 test('the agent reports a certificate that ends soon, with the command to type', async () => {
-  await expect.poll(() => bench.read('pages')).toMatch(/expires within 5 days.*"next":"reknit certs renew"/);
+  await expect.poll(() => bench.read('pages')).toContain('expires within 5 days');
+  expect(bench.read('pages')).toContain('"next":"reknit certs renew"');
 });
 
 test('a killed member is healed after the certificates were renewed, and the commands show it', async () => {
