@@ -23,7 +23,7 @@ class Repository {
   readonly #home = scratchDirectory();
 
   constructor(tests: Readonly<Record<string, string>>) {
-    for (const path of ['scripts', 'tests/support', 'vitest.config.ts'])
+    for (const path of ['scripts', 'tests/support', 'vitest.config.ts', 'packages/cli/bin/package-folders.mjs'])
       cpSync(join(ROOT, path), join(this.#home, path), { recursive: true });
     symlinkSync(join(ROOT, 'node_modules'), join(this.#home, 'node_modules'));
     this.#git('init');
@@ -31,6 +31,8 @@ class Repository {
       '.gitignore': 'tmp\nnode_modules\n',
       'package.json': '{ "type": "module" }',
       'bench/README.md': '',
+      'packages/store/wal/package.json': '{}',
+      'packages/store/store/package.json': '{}',
       'packages/cli/bin/build-if-stale.mjs': 'export function buildIfStale() {}',
       'scripts/testing/core.mjs': `export const CORE = ['${CORE}'];`,
       [CORE]: PASSES,
