@@ -44,7 +44,7 @@ test('a copy with a commit of a client is set aside with its WAL, paged, and can
   expect(await b.sql('table t')).toEqual([1]);
   expect(pages).toHaveLength(1);
 
-  const [, kept] = /kept in (\S+)\./.exec(pages[0])!;
+  const [, kept] = /kept in ([^\s;]+)/.exec(pages[0])!;
   const postgres = readlinkSync(`/proc/${b.pid}/exe`);
   reader.spawn([
     postgres,
