@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { agentConfigPath } from '@reknit/host/agent';
 import { listRevisions, rollBack, scaleComponent } from '@reknit/operations/apply';
 import { expect, test } from 'vitest';
+import { digestOf } from '../../packages/drivers/kinds/src/run-settings.js';
 import { keep } from '../../packages/drivers/linux/src/files/state-file.js';
-import { digestOf } from '../../packages/drivers/programs/src/process/change-history.js';
 import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
 
 const ALONE = { hosts: ['a'], store: 'members' } as const;
