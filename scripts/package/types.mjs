@@ -7,7 +7,8 @@ import { ENTRY_POINTS } from './entry-points.mjs';
 import { relativePath } from './paths.mjs';
 
 const IMPORT = /^((?:import|export|\}).*\bfrom |import )(['"])([^'"]+)\2|(\bimport\()(['"])([^'"]+)\5/gm;
-const REFERENCES = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n/// <reference lib="es2024.promise" />\n';
+const REFERENCES =
+  '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n/// <reference lib="es2024.promise" />\n';
 
 export function copyTypes(root, output) {
   const packages = join(root, 'packages');

@@ -56,7 +56,7 @@ it('shows a container that is cut off in a single look at the machine', async ()
   await machine.run('docker restart proxy');
   const { code, stdout } = await machine.try('reknit watch --once');
   await machine.run('docker rm -f wiki proxy');
-  expect(stdout).toMatch(/wiki: it is cut off[^]*docker restart wiki/);
+  expect(stdout).toMatch(/wiki: it is cut off.*docker restart wiki/s);
   expect(code).toBe(1);
 });
 
