@@ -2,6 +2,7 @@
 // The text `{reason}` only classifies what another part of Reknit, or another program, has said.
 import { CAUSE_TEXTS } from '../generated/cause-texts.js';
 import { CAUSES } from './texts/causes.js';
+import { CLIENTS } from './texts/clients.js';
 import { CONDITIONS } from './texts/conditions.js';
 import { DATABASES } from './texts/databases.js';
 import { DETAILS } from './texts/details.js';
@@ -12,6 +13,7 @@ import { REFUSALS } from './texts/refusals.js';
 import { REPAIRS } from './texts/repairs.js';
 
 export type Texts = typeof CONDITIONS &
+  typeof CLIENTS &
   typeof DATABASES &
   typeof CAUSES &
   typeof CAUSE_TEXTS &
@@ -25,6 +27,7 @@ export type MessageCode = keyof Texts;
 
 export const TEXTS: Texts = {
   ...CONDITIONS,
+  ...CLIENTS,
   ...DATABASES,
   ...CAUSES,
   ...CAUSE_TEXTS,

@@ -64,6 +64,10 @@ export const INSTANCE = {
       reason: v.optional(v.object({ text: text(), ...CODED, next: v.optional(text('the command to type')) })),
       since: number('when this state began, in milliseconds since the epoch'),
       affectsUsers: flag('clients that turn to this instance fail now'),
+      clients: v.optional(oneOf(['serves', 'fails-some', 'fails-all'], 'how it treats its clients, if any were seen')),
+      ownState: v.optional(
+        oneOf(['running', 'degraded'], 'the state without its failing clients, by which repairs and rollouts go'),
+      ),
       heldBy: v.optional(object({ text: text(), ...CODED }, 'what holds its repair back')),
     }),
   ),

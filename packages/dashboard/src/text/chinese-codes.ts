@@ -1,6 +1,7 @@
 // The Chinese text of every code. The site gets it in a shorter form; see scripts/package/sites.mjs.
 import type { MessageCode } from '@reknit/base/codes';
 import { CAUSES } from './codes/causes.js';
+import { CLIENTS } from './codes/clients.js';
 import { CONDITIONS } from './codes/conditions.js';
 import { DATABASES } from './codes/databases.js';
 import { DETAILS } from './codes/details.js';
@@ -12,6 +13,7 @@ import { REPAIRS } from './codes/repairs.js';
 
 export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...CONDITIONS,
+  ...CLIENTS,
   ...DATABASES,
   ...CAUSES,
   ...FACTS,

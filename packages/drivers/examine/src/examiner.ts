@@ -22,7 +22,16 @@ import {
 } from '@reknit/diagnosis/causes';
 import type { ProcessInstance, Secrets } from '@reknit/launch';
 import { isLiving, type Mount, machineBoot, readMounts, readText } from '@reknit/linux';
-import type { Examination, ExaminationRequest, Measures, OpenFiles, RootCause, SubjectNotice, Traffic } from '@reknit/model';
+import type {
+  ClientEvidence,
+  Examination,
+  ExaminationRequest,
+  Measures,
+  OpenFiles,
+  RootCause,
+  SubjectNotice,
+  Traffic,
+} from '@reknit/model';
 import { containerClientIn } from '@reknit/owners';
 import { componentBehind } from '@reknit/proxy';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
@@ -146,6 +155,10 @@ export class Examiner {
 
   notices(subject: string): readonly SubjectNotice[] {
     return this.#recorders.get(subject)?.notices ?? [];
+  }
+
+  clientEvidence(subject: string): readonly ClientEvidence[] {
+    return this.#recorders.get(subject)?.clientEvidence ?? [];
   }
 
   measure(subject: string, from: number, until?: number): Measures | undefined {

@@ -15,7 +15,7 @@ import {
 import type { ProcessComponent } from '@reknit/kinds';
 import { digestOf } from '@reknit/kinds';
 import { type Mount, readMounts, usageOfProcess } from '@reknit/linux';
-import type { HistorySample, Measures, RootCause, SubjectNotice } from '@reknit/model';
+import type { ClientEvidence, HistorySample, Measures, RootCause, SubjectNotice } from '@reknit/model';
 import { isFront } from '@reknit/proxy';
 import { ChangeLog, type Edit } from './change-log.js';
 import { addressesInFiles, readDeclaredFiles } from './declared.js';
@@ -80,6 +80,8 @@ export class Recorder {
   previous: Run | undefined;
   history: readonly HistorySample[] = [];
   notices: readonly SubjectNotice[] = [];
+  /** What its logs show of its clients. */
+  clientEvidence: readonly ClientEvidence[] = [];
   usualProbeMs: Millis | undefined;
   /** When it last passed its probes, with this process or an earlier one. */
   wellUntil: number | undefined;

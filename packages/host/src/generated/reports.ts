@@ -59,6 +59,7 @@ export const SUBJECT_REPORT = v.object({
   component: v.optional(text),
   activity: v.picklist(['serving', 'impaired', 'failing', 'starting', 'stopped', 'finished', 'elsewhere']),
   problem: v.optional(PROBLEM),
+  clients: v.optional(text),
   forMs: v.optional(time),
   heldBy: v.optional(v.object({ text: v.string(), ...CODED })),
   rootCause: v.optional(ROOT_CAUSE),

@@ -7,7 +7,7 @@ import {
   isServing,
   type SubjectReport,
   type SubjectStatus,
-  stateIn,
+  shownStateIn,
   stateOf,
 } from '@reknit/health';
 import type { HostView } from './api.js';
@@ -51,7 +51,7 @@ export function hostViews(
         return {
           subject,
           component,
-          state: status === undefined ? stateIn(each) : stateOf(status),
+          state: status === undefined ? shownStateIn(each) : stateOf(status),
           problem: problem?.text,
           heldBy: heldBy?.text,
           coded: problem && { problem: codeAndValues(problem), heldBy: codeAndValues(heldBy ?? {}) },

@@ -49,6 +49,7 @@ import {
 } from '@reknit/repair';
 import { JobRuns } from '@reknit/rollout';
 import type { ProcessIdentity, Runtime } from '@reknit/runtime';
+import { ClientWatch } from './client-watch.js';
 import { Defects } from './defects.js';
 import { FileWatch } from './file-watch.js';
 import type { EngineOptions } from './options.js';
@@ -156,6 +157,7 @@ export class HostContext {
   /** Knows where the subjects run that may run on several hosts. */
   places: PlacementControl = NOTHING_MOVES;
   readonly files: FileWatch = new FileWatch(this);
+  readonly clients: ClientWatch = new ClientWatch(this);
   fencingWatchdog: FencingWatchdog | undefined;
   /** Knows the roles of the instances of databases. */
   roles: RoleControl = NO_ROLES;

@@ -53,6 +53,7 @@ export class SubjectJudge {
       isJob: view.policy.oneShot,
       dependsOn: view.policy.dependsOn,
       restraints,
+      clients: this.#host.clients.of(supervisor),
       ...(state.kind === 'living' ? this.#ofProcess(subject, state, view) : this.#ofAbsence(supervisor, view, restraints)),
     };
   }

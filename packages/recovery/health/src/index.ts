@@ -3,6 +3,7 @@ export { type AccountRow, accountRows, sayAbout } from './account-rows.js';
 export { describeBriefly } from './brief.js';
 export { restsOnOldError } from './conditions/ceased-errors.js';
 export { calleesOf } from './conditions/changes.js';
+export { joinClientEvidence, standingFailures } from './conditions/client-evidence.js';
 export {
   BACKUP_ID,
   causeChain,
@@ -61,6 +62,7 @@ export {
   type SubjectHealth,
   type SubjectState,
   serves,
+  shownStateIn,
   stateIn,
 } from './conditions/subject-state.js';
 export { noticesToShow, summarizeHealth } from './conditions/summary.js';
@@ -75,4 +77,4 @@ export { wordPage } from './pages/page-text.js';
 export { BLANK_PAGER_MEMORY, decidePages } from './pages/pager.js';
 export { duePages, type Episodes, followEpisodes } from './pages/paging.js';
 export { RefusalError, retryAfterOf } from './pages/refusal.js';
-export { type EngineStatus, isFailedJob, isGivenUp, isReady, isWell, type SubjectStatus, stateOf } from './status.js';
+export { type EngineStatus, isFailedJob, isGivenUp, isReady, isWell, ownStateOf, type SubjectStatus, stateOf } from './status.js';

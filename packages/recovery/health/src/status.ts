@@ -88,12 +88,15 @@ export function stateOf({ health, state, escalated, isOverdue }: Judged): Subjec
   return state === 'living' && escalated !== undefined ? 'degraded' : stateOfPhase(state);
 }
 
+/** The state for decisions. It leaves out the evidence of clients, which strangers can cause. */
+export const ownStateOf = (status: Judged): SubjectState => status.health?.ownState ?? stateOf(status);
+
 /** It has a process that has been ready. That process may be failing its probes by now. */
 export const isReady = ({ state }: Pick<SubjectStatus, 'state'>): boolean => state === 'living';
 
 /** It serves, and no repair or order is under way. Rollouts order their steps by this, but only serving.ts permits a stop. */
 export const isWell = (status: SubjectStatus): boolean =>
-  isReady(status) && serves(stateOf(status)) && status.incident === undefined;
+  isReady(status) && serves(ownStateOf(status)) && status.incident === undefined;
 
 /** The engine has paged, and at most retries its start now and then. */
 export const isGivenUp = ({ state }: Pick<SubjectStatus, 'state'>): boolean => state === 'halted';

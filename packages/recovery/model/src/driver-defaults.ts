@@ -15,6 +15,7 @@ const DEFAULTS: DriverAbilities = {
   look: () => [],
   examine: () => undefined,
   notices: () => [],
+  clientEvidence: () => [],
   measure: () => undefined,
   traffic: () => undefined,
   connections: () => undefined,

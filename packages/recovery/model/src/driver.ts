@@ -6,6 +6,7 @@ import type { Millis } from '@reknit/base';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Order, Policy } from './actions.js';
 import type { Answer, Check } from './check.js';
+import type { ClientEvidence } from './client-evidence.js';
 import type { ConnectOutcome, ContextFacts, Effort, ExitMark, ExitStatus, HealthOutcome, Vitals } from './facts.js';
 import type { Boot, Incident } from './incident.js';
 import type { Measures } from './measures.js';
@@ -122,6 +123,8 @@ export interface Examines {
   examine(subject: string, request: ExaminationRequest): Promise<Examination> | undefined;
   /** Returns its present notices, without any I/O. */
   notices(subject: string): readonly SubjectNotice[];
+  /** Returns what each source has last seen of its clients, without any I/O. */
+  clientEvidence(subject: string): readonly ClientEvidence[];
   /** Returns what it has seen in this span, without any I/O. Without an end the span goes on, and its first seconds are watched closely. */
   measure(subject: string, from: number, until?: number): Measures | undefined;
   /** Returns the connections that it was seen to have, without any I/O. */

@@ -5,7 +5,7 @@
 // The failure of such a step does not lead back to the previous declaration, because the change need not be its cause, and may be a part
 // of its cure.
 import type { Millis } from '@reknit/base';
-import { isWell, type SubjectState, type SubjectStatus, serves, stateOf } from '@reknit/health';
+import { isWell, ownStateOf, type SubjectState, type SubjectStatus, serves } from '@reknit/health';
 import type { Next, StepAttempt } from './attempt.js';
 import type { Component } from './components.js';
 import type { RolloutView } from './contract.js';
@@ -31,7 +31,7 @@ export function planClosingSteps(view: RolloutView, { declaration, rollout }: Ro
       !dependsOnOtherHosts(view, rollout) &&
       instances.every(({ writes }) => writes?.isVerified !== true);
     return instances
-      .filter((each) => !NOT_MEANT_TO_RUN.has(stateOf(each)) && (lacksWrite || !(isWell(each) || isCatchingUp(each))))
+      .filter((each) => !NOT_MEANT_TO_RUN.has(ownStateOf(each)) && (lacksWrite || !(isWell(each) || isCatchingUp(each))))
       .filter((each) => rollout.steps?.some(({ subject, outcome }) => subject === each.subject && outcome === 'failed') !== true)
       .map(({ subject }): Step => ({ action: 'probe', subject, isClosing: true }));
   });

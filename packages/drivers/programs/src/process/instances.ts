@@ -210,6 +210,10 @@ export class Instances implements Partial<Driver> {
     return [...this.registry.pathNotices(subject), ...(this.examiner?.notices(subject) ?? [])];
   }
 
+  clientEvidence(subject: string): ReturnType<Examiner['clientEvidence']> {
+    return this.examiner?.clientEvidence(subject) ?? [];
+  }
+
   measure(subject: string, from: number, until?: number): ReturnType<Examiner['measure']> {
     return this.examiner?.measure(subject, from, until);
   }

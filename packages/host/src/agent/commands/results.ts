@@ -101,7 +101,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   notices: v.optional(NOTICES),
   calls: v.optional(texts('the components that it depends on, or was seen to call')),
   failsClients: mark(
-    'its probes pass, but some hosts cannot reach it, it is much worse than before its last change, or it keeps dropping out',
+    'its probes pass, but its clients are seen to fail, some hosts cannot reach it, it is much worse after a change, or it keeps dropping out',
   ),
   closedLinks: v.optional(texts('the pairs of hosts, such as `a b`, between which a path to it is closed')),
   unsteady: v.optional(

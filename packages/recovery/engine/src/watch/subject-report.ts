@@ -34,14 +34,15 @@ export function subjectReport(sources: SubjectSources): SubjectReport | undefine
   const context = host.defects.guard(supervisor.subject, () => contextOf(sources, judged));
   // The judge must hear of a defect that has shown only just now.
   const { health, details } = context === undefined ? judge.judge(supervisor) : judged;
-  const { state, reason, since, heldBy } = health;
+  const { state, reason, since, heldBy, clients, ownState } = health;
   if (state === 'removed') return undefined;
   const { facts: _onThisClock, ...shared } = details;
   const isUneventful = state === 'running' || state === 'finished' || state === 'elsewhere';
   return {
     subject: supervisor.subject,
     component: view.role.condition === 'member' ? undefined : view.policy.group,
-    ...encodeState(state),
+    ...encodeState(ownState ?? state),
+    ...(clients && { clients }),
     problem: reason && shortened(reason),
     ...(!isUneventful && { forMs: Math.round(host.stamp() - since) }),
     ...(heldBy && { heldBy: shortened(heldBy) }),
@@ -84,14 +85,14 @@ function contextOf(sources: SubjectSources, judged: SubjectJudgement): Partial<S
 
 function examined(
   sources: SubjectSources,
-  { health: { state }, details }: SubjectJudgement,
+  { health: { state, ownState }, details }: SubjectJudgement,
 ): Pick<SubjectReport, 'rootCause' | 'facts' | 'notices'> {
   const { host, supervisor } = sources;
   const { subject } = supervisor;
   const isUnwell = state === 'down' || state === 'degraded' || state === 'unknown';
   const ofStart = state === 'starting' ? whyNotReady(sources) : undefined;
   const rootCause = details.rootCause ?? (isUnwell ? host.examinations?.explanationOf(subject) : ofStart);
-  const notices = serves(state) ? noticesOf(sources) : [];
+  const notices = serves(ownState ?? state) ? noticesOf(sources) : [];
   const isWorse = notices.some(({ kind, isWeak }) => kind === 'regression' && !isWeak);
   const seen = isUnwell || rootCause !== undefined ? host.examinations?.factsOf(subject) : undefined;
   const facts = shiftedFacts(

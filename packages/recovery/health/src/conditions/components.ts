@@ -3,7 +3,7 @@ import { joined, type Message, means, say, type Wording } from '@reknit/base/cod
 import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import { type HealthEvidence, type HostEvidence, isInMaintenance, isReporting } from './evidence.js';
 import { withRoles } from './roles.js';
-import { serves } from './subject-state.js';
+import { serves, stateByClients } from './subject-state.js';
 import type { KnownSubject } from './subjects.js';
 
 /** A reason names this many instances, so that it fits into a page. */
@@ -109,6 +109,7 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
     next: commandForAll(instances) ?? first?.next,
     nextOn: first?.nextOn,
     outage: serving === 0 && !isJob,
+    failsClients: unexpected.some(({ clients }) => stateByClients(clients) !== undefined),
     expected: unexpected.length === 0,
     isStopped: unexpected.length === 0 && instances.every((each) => each.state === 'stopped'),
     // An instance that fails by itself is a cause of its own.
@@ -120,7 +121,9 @@ function describeWell(instances: readonly KnownSubject[], count: Message, hasFle
   const logging = instances.filter(({ reason }) => means(reason, 'instance.logs-errors'));
   if (logging.length > 0)
     return say('component.logs-errors', { reason: joined([count, ...describeInstances(logging, hasFleet)]) });
-  if (instances.some(({ isUnprobed }) => isUnprobed)) return say('component.unprobed');
+  const unprobed = instances.filter(({ isUnprobed }) => isUnprobed);
+  if (unprobed.length > 0)
+    return say(unprobed.every(({ clients }) => clients === 'serves') ? 'component.serving' : 'component.unprobed');
   return instances.some(({ state }) => serves(state)) ? say('component.ok', { reason: count }) : say('component.finished');
 }
 

@@ -44,7 +44,7 @@ export interface HealthCondition extends Coded {
   readonly calls?: readonly string[];
   /** An instance serves now, but crashes again and again. */
   readonly keepsCrashing?: true;
-  /** Its probes pass, but some hosts cannot reach it, it is much worse than before its last change, or it keeps dropping out. */
+  /** Its probes pass, but its clients are seen to fail, some hosts cannot reach it, it is much worse after a change, or it keeps dropping out. */
   readonly failsClients?: true;
   /** The pairs of hosts, such as `a b`, between which a path to it is closed. */
   readonly closedLinks?: readonly string[];
@@ -151,6 +151,7 @@ export interface Judgement {
   readonly nextOn?: string | undefined;
   readonly outage?: boolean | undefined;
   readonly refusesWrites?: boolean | undefined;
+  readonly failsClients?: boolean | undefined;
   readonly expected?: boolean | undefined;
   readonly isStopped?: boolean | undefined;
   readonly causedBy?: string | undefined;
@@ -178,6 +179,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     ...(next === undefined || nextOn === undefined ? {} : { nextOn }),
     ...(outage === true ? { outage } : {}),
     ...(refusesWrites === true ? { refusesWrites } : {}),
+    ...(judgement.failsClients === true && { failsClients: true }),
     ...(expected === true && state !== 'ok' ? { expected } : {}),
     ...(judgement.isStopped === true && state === 'down' && { isStopped: true }),
     ...(causedBy === undefined ? {} : { causedBy }),

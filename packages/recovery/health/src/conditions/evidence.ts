@@ -24,6 +24,8 @@ export interface SubjectReport {
   readonly activity: Activity;
   /** The judge's reason for that state. */
   readonly problem?: Problem | undefined;
+  /** How it treats its clients. `activity` leaves that out, so only `shownStateIn` has the judge's whole answer. */
+  readonly clients?: OpenSet<'serves' | 'fails-some' | 'fails-all'> | undefined;
   /** For how long it has been in that state. It is absent while all is well with it, and in the reports of 0.7.0. */
   readonly forMs?: Millis | undefined;
   /** The first restraint that holds its repair back. */

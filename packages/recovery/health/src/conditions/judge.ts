@@ -11,7 +11,7 @@ import { reasonOf } from '@reknit/repair';
 import type { Problem, SubjectReport } from './evidence.js';
 import { recurringCrashes } from './recurring-crashes.js';
 import type { OwnerFacts, StopFacts, SubjectFacts } from './subject-facts.js';
-import { type SubjectHealth, type SubjectState, serves } from './subject-state.js';
+import { type SubjectHealth, type SubjectState, serves, stateByClients } from './subject-state.js';
 
 /** The start of a dependency excuses a failure for this long. The grace of an outage comes on top. */
 const LASTING_MS: Millis = 20_000;
@@ -30,13 +30,13 @@ export interface SubjectJudgement {
   readonly details: Details;
 }
 
-interface Ruling extends Details, Pick<SubjectHealth, 'state' | 'reason'> {
+interface Ruling extends Details, Pick<SubjectHealth, 'state' | 'reason' | 'clients' | 'ownState'> {
   /** When the evidence says that this state began. */
   readonly onset?: number | undefined;
 }
 
 export function judgeSubject(facts: SubjectFacts): SubjectJudgement {
-  const { state, reason, onset, ...details } = withDefect(rule(facts), facts);
+  const { state, reason, onset, clients, ownState, ...details } = withClients(withDefect(rule(facts), facts), facts);
   const isAbsent = !serves(state) && state !== 'finished' && state !== 'elsewhere' && state !== 'removed';
   const refusesWrites = details.refusesWrites === true || details.fullKeyspaces !== undefined;
   const [restraint] = (facts.incident ?? facts.handedOver) === undefined ? [] : (facts.restraints ?? []);
@@ -44,7 +44,9 @@ export function judgeSubject(facts: SubjectFacts): SubjectJudgement {
     state,
     ...(reason && { reason }),
     since: sinceOf(state, onset, facts),
-    affectsUsers: facts.isJob !== true && (isAbsent || refusesWrites),
+    affectsUsers: facts.isJob !== true && (isAbsent || refusesWrites || ownState !== undefined),
+    ...(clients && { clients }),
+    ...(ownState && { ownState }),
     ...(restraint && { heldBy: { text: restraint.text, ...codeAndValues(restraint) } }),
   };
   return { health, details };
@@ -66,6 +68,23 @@ const withDefect = (ruling: Ruling, { defect }: SubjectFacts): Ruling =>
         state: ruling.state === 'down' || ruling.state === 'unknown' ? ruling.state : 'degraded',
         reason: { ...say('instance.defect', { reason: defect.text }), next: defect.next },
       };
+
+/** Clients count only where nothing else says that it is down. A member is judged by its reads, and a job has no clients. */
+function withClients(ruling: Ruling, facts: SubjectFacts): Ruling {
+  const { clients, isMember, isJob, dependsOn: needs } = facts;
+  const ownState = ruling.state;
+  if (clients === undefined || isMember || isJob || (ownState !== 'running' && ownState !== 'degraded')) return ruling;
+  if (clients.treatment === 'serves') return { ...ruling, clients: 'serves' };
+  return {
+    ...ruling,
+    state: stateByClients(clients.treatment) ?? ownState,
+    ownState,
+    clients: clients.treatment,
+    reason: advised(facts, say('instance.fails-clients', { reason: clients.reason })),
+    onset: clients.since,
+    needs,
+  };
+}
 
 function rule(facts: SubjectFacts): Ruling {
   const { phase, owner, stop, incident, handedOver } = facts;

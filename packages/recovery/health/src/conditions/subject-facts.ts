@@ -2,7 +2,7 @@
 // driver, and `reknit watch --once` from systemd or Docker. All times are of one clock, and whatever is absent does not apply.
 import type { Millis } from '@reknit/base';
 import type { Said, Wording } from '@reknit/base/codes';
-import type { Incident, OwnerReport, Signal, StateName, SubjectNotice } from '@reknit/model';
+import type { ClientEvidence, Incident, OwnerReport, Signal, StateName, SubjectNotice } from '@reknit/model';
 import type { Reason } from '@reknit/repair';
 import type { SubjectHealth } from './subject-state.js';
 
@@ -48,6 +48,8 @@ export interface ProcessFacts {
   /** Why its probe, a detector or its admission to a proxy does not work. */
   readonly doubt?: string | undefined;
   readonly notices?: readonly SubjectNotice[] | undefined;
+  /** How it treats its clients, joined from all sources by client-evidence.ts. */
+  readonly clients?: ClientEvidence | undefined;
 }
 
 /** What is known of a subject that has no such process. */

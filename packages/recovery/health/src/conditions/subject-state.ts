@@ -1,5 +1,6 @@
 // The one vocabulary for the state of a member or an instance outside its supervisor. judge.ts chooses the state.
 import type { Said } from '@reknit/base/codes';
+import type { Treatment } from '@reknit/model';
 import type { Activity, Problem, SubjectReport } from './evidence.js';
 
 export type SubjectState =
@@ -33,6 +34,10 @@ export interface SubjectHealth {
   readonly affectsUsers: boolean;
   /** The first restraint that holds its repair back, such as a pause. */
   readonly heldBy?: Said | undefined;
+  /** How it treats its clients. It is absent without evidence, and if it is down for another reason. */
+  readonly clients?: Treatment | undefined;
+  /** The state that it would have if its clients did not fail. Whatever starts, stops, moves or deploys goes by this one. */
+  readonly ownState?: 'running' | 'degraded' | undefined;
 }
 
 export const serves = (state: SubjectState): boolean => state === 'running' || state === 'degraded';
@@ -61,8 +66,18 @@ export function encodeState(state: Exclude<SubjectState, 'removed'>): Encoded {
   return { activity: state === 'stopping' ? 'stopped' : state };
 }
 
+/** The state for decisions. It leaves out the evidence of clients, which strangers can cause. */
 export const stateIn = ({ activity, isUnknown }: Encoded): ReportedState =>
   isUnknown === true && activity === 'failing' ? 'unknown' : STATES[activity];
+
+/** The state that people are shown and paged for. */
+export function shownStateIn(report: Encoded & Pick<SubjectReport, 'clients'>): ReportedState {
+  const own = stateIn(report);
+  return (serves(own) ? stateByClients(report.clients) : undefined) ?? own;
+}
+
+export const stateByClients = (clients: Treatment | undefined): 'down' | 'degraded' | undefined =>
+  clients === 'fails-all' ? 'down' : clients === 'fails-some' ? 'degraded' : undefined;
 
 /** This is the word of its host. An instance that has just begun to hang still counts. */
 export const isServing = (report: Encoded | undefined): boolean => report !== undefined && serves(stateIn(report));

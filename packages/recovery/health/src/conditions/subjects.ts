@@ -11,7 +11,7 @@ import {
   nameIfRemote,
   type SubjectReport,
 } from './evidence.js';
-import { isElsewhere, type ReportedState, stateIn } from './subject-state.js';
+import { isElsewhere, type ReportedState, shownStateIn, stateIn } from './subject-state.js';
 
 export interface KnownSubject
   extends Pick<
@@ -29,6 +29,7 @@ export interface KnownSubject
     | 'calls'
     | 'keepsCrashing'
     | 'isLasting'
+    | 'clients'
   > {
   readonly state: Exclude<ReportedState, 'elsewhere'>;
   /** When that state began, if its host says so. */
@@ -86,7 +87,7 @@ function isScaledAway({ host, report: { component } }: Claim, { hosts }: HealthE
 function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubject {
   const { subject, component, isJob, refusesWrites, problem, needs = [], tracedNeeds } = report;
   // The caller has left out the subjects that are elsewhere.
-  const state = stateIn(report) as KnownSubject['state'];
+  const state = shownStateIn(report) as KnownSubject['state'];
   const evidenceAt = now - (host.ageMs ?? 0);
   return {
     subject,
@@ -95,6 +96,7 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     isFenced: report.isFenced,
     isOwned: report.isOwned,
     isUnprobed: report.isUnprobed,
+    clients: report.clients,
     rootCause: report.rootCause,
     facts: shiftedFacts(report.facts, evidenceAt),
     notices: report.notices,

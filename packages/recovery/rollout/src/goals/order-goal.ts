@@ -2,7 +2,7 @@
 // when the order failed and the engine, or somebody else, brought it back in another way.
 import type { Millis } from '@reknit/base';
 import { type MessageCode, means } from '@reknit/base/codes';
-import { stateOf } from '@reknit/health';
+import { ownStateOf } from '@reknit/health';
 import { componentOf, formatSeconds, type Incident, isClosed } from '@reknit/model';
 import { type Goal, type GoalFacts, newGoal, type OrderAction, type OrderAim, type Verdict } from './goal.js';
 import { awaitingApproval, limitOf } from './subject-goal.js';
@@ -64,7 +64,7 @@ function judgeIncident(aim: OrderAim, incident: Incident, { status }: GoalFacts)
   const { phase, subject } = incident;
   const own = status.subjects.find((each) => each.subject === subject);
   if (phase.kind === 'resolved') {
-    const reason = whyUnfulfilled(aim, incident, own !== undefined && stateOf(own) === 'finished');
+    const reason = whyUnfulfilled(aim, incident, own !== undefined && ownStateOf(own) === 'finished');
     return { state: reason === undefined ? 'reached' : 'failed', reason };
   }
   const isUntouched = aim.found !== undefined;

@@ -1,6 +1,6 @@
 // Advances the goal that some subjects run, and that the store serves through those of them that are members.
 import type { Millis } from '@reknit/base';
-import { isGivenUp, isReady, type SubjectStatus, stateOf, stateOfPhase } from '@reknit/health';
+import { isGivenUp, isReady, ownStateOf, type SubjectStatus, stateOfPhase } from '@reknit/health';
 import { componentOf, formatSeconds } from '@reknit/model';
 import type { Goal, GoalFacts, Part, RunAim } from './goal.js';
 import { limitOf, type SubjectVerdict, verdictOnSubject } from './subject-goal.js';
@@ -68,7 +68,7 @@ function advancePart(last: Part | undefined, own: SubjectStatus, aim: RunAim, fa
   const givenUp = whyGivenUp(own, verdict, component === undefined);
   const isBeingStarted = stateOfPhase(own.state) === 'starting' && own.isOverdue !== true;
   const now: Part = {
-    standing: stateOf(own),
+    standing: ownStateOf(own),
     isBeingStarted,
     ...verdict,
     subject,

@@ -1,7 +1,7 @@
 // Decides whether a goal still waits for one subject, has reached it or has failed. The judge says whether the subject is well, and its
 // supervisor whether anything is still at work on it.
 import { type Millis, ownValue } from '@reknit/base';
-import { isGivenUp, isReady, type SubjectStatus, serves, stateOf } from '@reknit/health';
+import { isGivenUp, isReady, ownStateOf, type SubjectStatus, serves } from '@reknit/health';
 import { componentOf, type Incident, isPlannedChange } from '@reknit/model';
 import type { GoalComponent, GoalFacts, RunAim, Verdict } from './goal.js';
 
@@ -60,7 +60,7 @@ export function verdictOnSubject(judged: Judged): SubjectVerdict {
 function verdictByState(judged: Judged): SubjectVerdict {
   const { own, aim, facts, component } = judged;
   const { reason, joining } = own;
-  const state = stateOf(own);
+  const state = ownStateOf(own);
   const incident = facts.status.open.find(({ id }) => id === (own.incident ?? own.escalated));
   if (state === 'elsewhere' || state === 'removed') return { ...REACHED, reason };
   if (own.isOwned && aim.kind !== 'start') return verdictOnOwned(own);
@@ -141,7 +141,7 @@ function verdictOnReady(judged: Judged, incident: Incident | undefined): Subject
   if (incident !== undefined)
     return incident.phase.kind === 'verifying' || isPlannedChange(incident) ? pending('it is being verified') : idle(own.summary);
   // Its probes fail, and its incident has yet to be opened.
-  if (!serves(stateOf(own))) return pending(own.health?.reason?.text);
+  if (!serves(ownStateOf(own))) return pending(own.health?.reason?.text);
   if (aim.isNew === true && judged.facts.outdated.includes(own.subject)) return pending('it is restarted for the changed file');
   if (aim.isNew === true && isUnprobed(component) && readyForMs < UNPROBED_START_MS) return pending(undefined);
   return verdictOnWrites(judged);

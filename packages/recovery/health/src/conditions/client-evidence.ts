@@ -1,0 +1,59 @@
+// Joins what all sources say of a subject's clients into the one fact that the judge reads. Pure.
+//
+// Clients that fail tend to go away, and then no source sees anything. That is no recovery, so a failure is remembered until
+// clients are served again.
+import type { Millis } from '@reknit/base';
+import { joined, say } from '@reknit/base/codes';
+import type { ClientEvidence, ClientsFailed, ClientsServed } from '@reknit/model';
+
+/** A source sees a lasting failure more often than this. */
+const FAILURE_FRESH_MS: Millis = 60_000;
+/** A service with a client every minute or so stays "serving" between them. */
+const SERVING_FRESH_MS: Millis = 180_000;
+/** A new process that gets no client cannot prove itself. After this time it is as unknown as any other without clients. */
+const NEW_PROCESS_MS: Millis = 120_000;
+const REMEMBERED_MS: Millis = 24 * 3_600_000;
+
+export interface ClientsMoment {
+  readonly now: number;
+  /** Since when the present process has been ready. */
+  readonly readySince: number;
+}
+
+/** Returns the failures that stand after this evidence, at most one of each source. */
+export function standingFailures(
+  before: readonly ClientsFailed[],
+  evidence: readonly ClientEvidence[],
+  { now, readySince }: ClientsMoment,
+): readonly ClientsFailed[] {
+  const seen = evidence.filter((each) => each.treatment !== 'serves');
+  const served = evidence.filter((each) => each.treatment === 'serves');
+  const continued = seen.map((failure) => {
+    const earlier = before.find(({ source }) => source === failure.source);
+    return { ...failure, since: Math.min(failure.since, earlier?.since ?? failure.since) };
+  });
+  const unseen = before.filter(({ source }) => !seen.some((each) => each.source === source));
+  const isForgotten = ({ at }: ClientsFailed): boolean =>
+    at < readySince ? now - readySince >= NEW_PROCESS_MS : now - at >= REMEMBERED_MS;
+  return [...continued, ...unseen].filter((failure) => !isForgotten(failure) && !served.some((each) => ends(each, failure)));
+}
+
+/** The sockets cannot tell an error from an answer, so they end only their own failure, or errors that have long ceased. */
+const ends = (served: ClientsServed, failure: ClientsFailed): boolean =>
+  served.source === failure.source
+    ? served.at > failure.at
+    : failure.source === 'errors' && served.at - failure.at > FAILURE_FRESH_MS;
+
+/** A failure outweighs any success of another source. Of several, the worst counts, and then the earliest. */
+export function joinClientEvidence(
+  failures: readonly ClientsFailed[],
+  evidence: readonly ClientEvidence[],
+  { now, readySince }: ClientsMoment,
+): ClientEvidence | undefined {
+  const isFresh = ({ at }: ClientsFailed): boolean => at >= readySince && now - at <= FAILURE_FRESH_MS;
+  const weightOf = (each: ClientsFailed): number => 2 * Number(each.treatment === 'fails-all') + Number(isFresh(each));
+  const [worst] = failures.toSorted((a, b) => weightOf(b) - weightOf(a) || a.since - b.since);
+  if (worst === undefined)
+    return evidence.find(({ treatment, at }) => treatment === 'serves' && at >= readySince && now - at <= SERVING_FRESH_MS);
+  return isFresh(worst) ? worst : { ...worst, reason: joined([worst.reason, say('clients.none-served-since')]) };
+}
