@@ -17,6 +17,9 @@ export const whole =
     throw invalidError(`${flag} is ${JSON.stringify(text)}`, `use a whole number from ${min} to ${max}`);
   };
 
+/** Collects the values of a repeatable flag. Its `--no-` form has set false. */
+export const repeated = (text: string, earlier?: readonly string[] | false): readonly string[] => [...(earlier || []), text];
+
 export const notOneOf = (flag: string, text: string, choices: readonly string[]): OperationError =>
   invalidError(`${flag} is ${JSON.stringify(text)}`, `use ${choices.join(' or ')}`);
 

@@ -4,10 +4,12 @@ export { type Front, frontNamesOf, frontsOf } from './fronts.js';
 export { storageFlagsOf } from './member-flags.js';
 export {
   BACKUP_DEFAULTS,
+  formatNeededBy,
   HEARTBEAT_EVERY_MS,
   isHeaderValue,
   isHeartbeat,
   isHttpUrl,
+  isIgnored,
   isInS3,
   isLoopback,
   isWildcard,
@@ -32,6 +34,7 @@ export type { ReloadSignal, StopSignal } from './schema/signals.js';
 export type { StoreSettings } from './schema/store.js';
 export type { CertificateFiles } from './schema/tls.js';
 export { parseBytes } from './schema/units.js';
+export type { Watch, WatchSettings } from './schema/watch.js';
 export { slowDigest } from './slow-digest.js';
 export { fillIn, proxyNameOf, subjectsOf, VARIABLES, variablesIn } from './variables.js';
 export type { Problem } from './yaml/reader.js';

@@ -56,3 +56,38 @@ export const PAGE_FORMATS = [
   'ntfy',
 ] as const;
 export type PageFormatName = (typeof PAGE_FORMATS)[number];
+
+/** These services refuse Reknit's own JSON, or show it raw. Slack shows its `text`. */
+const FORMATS_BY_HOST: ReadonlyMap<string, PageFormatName> = new Map([
+  ['api.telegram.org', 'telegram'],
+  ['events.eu.pagerduty.com', 'pagerduty'],
+  ['events.pagerduty.com', 'pagerduty'],
+  ['ntfy.sh', 'ntfy'],
+  ['oapi.dingtalk.com', 'dingtalk'],
+  ['qyapi.weixin.qq.com', 'wecom'],
+]);
+
+/** With a template ntfy makes a message of any JSON. */
+export function formatNeededBy(webhook: unknown): PageFormatName | undefined {
+  const address = typeof webhook === 'string' ? URL.parse(webhook) : null;
+  if (address === null || address.searchParams.has('template') || address.searchParams.has('tpl')) return undefined;
+  return FORMATS_BY_HOST.get(address.hostname);
+}
+
+/** Returns whether `watch.ignore` has one of the names of a thing. */
+export const isIgnored = (watch: { readonly ignore?: readonly string[] } | undefined, names: readonly string[]): boolean =>
+  watch?.ignore?.some((pattern) => names.some((name) => matches(name, pattern))) === true;
+
+/** `*` stands for any text. */
+function matches(name: string, pattern: string): boolean {
+  const [first = '', ...others] = pattern.split('*');
+  const last = others.pop();
+  if (last === undefined) return name === first;
+  let at = first.length;
+  for (const part of others) {
+    const found = name.indexOf(part, at);
+    if (found === -1) return false;
+    at = found + part.length;
+  }
+  return name.startsWith(first) && name.endsWith(last) && name.length - last.length >= at;
+}

@@ -6,6 +6,7 @@ import type { Schema } from './schema/schema.js';
 import { store } from './schema/store.js';
 import type { Form } from './schema/stored-form.js';
 import { certificateFiles } from './schema/tls.js';
+import { watchSettings } from './schema/watch.js';
 
 export * as stored from './schema/stored-form.js';
 
@@ -17,4 +18,5 @@ export const SECTIONS = {
   backup: formOf(backup),
   store: formOf(store),
   tls: formOf(certificateFiles),
+  watch: formOf(watchSettings),
 };

@@ -1,11 +1,13 @@
-import { componentFor, servicesIn } from '@reknit/host/agent';
+import { componentFor } from '@reknit/host/agent';
 import { parseReknitFile } from '@reknit/host/components';
 import { expect, it } from 'vitest';
-import { templateComponent } from '../src/watch/index.js';
 
 it('a component that the agent makes from the template equals the one that a file declares', () => {
-  const read = parseReknitFile('components: { web: { unit: nginx }, db: { container: shop/db } }', '/');
-  const declared = read.ok ? read.file.components : [];
-  expect(declared).toHaveLength(2);
-  expect(servicesIn(declared).map((service) => componentFor(templateComponent(), service))).toEqual(declared);
+  const read = parseReknitFile('watch: true\ncomponents: { web: { unit: nginx }, db: { container: shop/db } }', '/');
+  if (!read.ok) throw new Error(read.problems[0]?.text);
+  const services = [
+    { kind: 'unit', name: 'nginx', component: 'web' },
+    { kind: 'container', name: 'shop/db', component: 'db' },
+  ] as const;
+  expect(services.map((service) => componentFor(read.file.watch!.template, service))).toEqual(read.file.components);
 });

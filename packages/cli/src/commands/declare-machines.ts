@@ -66,7 +66,7 @@ export function addMachines(program: ReknitCommand): void {
     )
     .runs(async ({ file, watch, ...options }) => {
       const { userUnit, watchUnit } = await import('@reknit/operations/unit');
-      process.stdout.write(watch === true ? watchUnit(options.data) : await userUnit(file, options));
+      process.stdout.write(watch === true ? watchUnit(options) : await userUnit(file, options));
       return EXIT.ok;
     });
   program

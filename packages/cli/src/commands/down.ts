@@ -21,7 +21,7 @@ import { dependenciesIn, type HostStop, stopFleet, stopOtherHost } from '@reknit
 import { confirmStop, warnOfOutages } from '../confirm-stop.js';
 import { EXIT } from '../exit-codes.js';
 import type { ConfirmFlag, RoutedFlags } from '../flag-values.js';
-import { WATCH_ENDED } from '../output/components.js';
+import { onlyWatches, WATCH_ENDED } from '../output/components.js';
 import { note } from '../output/events.js';
 import { jsonDocument } from '../output/json.js';
 import { DRY_RUN, printMove } from '../output/moves.js';
@@ -86,7 +86,7 @@ async function downHost(deployment: ReturnType<typeof deploymentIn>, ownDir: str
   if (outages.length > 0 && !isForced && !(dryRun || flags.yes || flags.json)) await confirmStop();
   const { wasRunning, moves } = await (dryRun ? planStop(site, { handsOver }) : stop());
   for (const step of moves) printMove(terminal, step);
-  const stopped = deployment.config.discovery === undefined ? `Stopped. The data is in ${dataDir}.` : WATCH_ENDED;
+  const stopped = onlyWatches(deployment.config) ? WATCH_ENDED : `Stopped. The data is in ${dataDir}.`;
   const done = dryRun ? `  Everything in ${dataDir} would stop.` : `  ${stopped}`;
   terminal.line(wasRunning ? done : `  Nothing runs in ${dataDir}.`);
   const warned = outages.length > 0 && { outages };

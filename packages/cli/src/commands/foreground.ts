@@ -82,7 +82,11 @@ async function run(options: ForegroundOptions, show: Foreground): Promise<number
   terminal.line(`${terminal.paint.bold(command)}  ${about}`);
   terminal.line();
   const lostLimits = systemd === undefined ? [] : restoreLimits(createNodeDisk(), componentsDirectory(dataDir));
-  [...firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir)), ...lostLimits, ...noteOnWatch(settings)].forEach(tell);
+  [
+    ...firstNotes(show, settings.host?.secretFile ?? secretPath(dataDir)),
+    ...lostLimits,
+    ...noteOnWatch(settings, dataDir),
+  ].forEach(tell);
   // After a `scale` or an edit of the file, a service that systemd restarts must still take its agent back.
   const onOtherComponents = systemd === undefined ? 'refuse' : 'attach';
   const opening = { ...settings, onOtherComponents, keptBy: show.isDetached === true ? 'keeper' : 'command' } as const;
@@ -162,9 +166,10 @@ function firstNotes({ hint }: Foreground, secretFile: string): readonly string[]
   );
 }
 
-function noteOnWatch({ discovery, components = [] }: OpenSettings): readonly string[] {
-  const watch = discovery === undefined && components.some(({ policy }) => policy.isOwned) ? runningWatch() : undefined;
-  return watch === undefined
+function noteOnWatch({ isOfWatch, watch: asked, components = [] }: OpenSettings, dataDir: string): readonly string[] {
+  const overlaps = asked !== undefined || components.some(({ policy }) => policy.isOwned);
+  const watch = overlaps && isOfWatch !== true ? runningWatch() : undefined;
+  return watch === undefined || watch === dataDir
     ? []
     : [`"reknit watch" still runs beside this; end it with  reknit down --data ${shellWord(watch)}`];
 }

@@ -1,6 +1,6 @@
 // `reknit pages test`: says which channels have accepted a test page.
 import type { ChannelResult } from '@reknit/host/agent';
-import { type PagesOutcome, sendTestPages, task } from '@reknit/operations/cluster';
+import { isWatch, type PagesOutcome, sendTestPages, task } from '@reknit/operations/cluster';
 import { EXIT } from '../exit-codes.js';
 import type { RoutedFlags } from '../flag-values.js';
 import { jsonDocument } from '../output/json.js';
@@ -10,6 +10,7 @@ import { CALLERS_FILE, type CallersFile, requireCallersFile } from './callers-fi
 
 const NO_CHANNEL =
   'no channel is declared, so no page reaches a person; add one under  pages:  in reknit.yaml, and use  reknit apply -f FILE';
+const NO_CHANNEL_OF_WATCH = 'the watch has no channel, so no page reaches a person; add one with  reknit watch --page URL';
 
 export const TEST_PAGES = task('test-pages', CALLERS_FILE, (input: CallersFile) => {
   requireCallersFile(input);
@@ -19,7 +20,8 @@ export const TEST_PAGES = task('test-pages', CALLERS_FILE, (input: CallersFile) 
 export async function pagesTest({ json = false, ...flags }: RoutedFlags): Promise<number> {
   const outcome = await TEST_PAGES.run({ ...flags, by: userName(), ...flags.remote?.origin });
   const { sentBy, isApplied, channels } = outcome;
-  const problem = channels.every(({ kind }) => kind === 'heartbeat') ? NO_CHANNEL : undefined;
+  const noChannel = flags.file === undefined && isWatch(outcome.dataDir) ? NO_CHANNEL_OF_WATCH : NO_CHANNEL;
+  const problem = channels.every(({ kind }) => kind === 'heartbeat') ? noChannel : undefined;
   const ok = problem === undefined && channels.every(({ accepted }) => accepted);
   if (json) jsonDocument<'pages'>({ format: 1, ok, sentBy, applied: isApplied, channels, problem });
   else show(outcome, flags.file);
@@ -33,12 +35,12 @@ function show({ dataDir, sentBy, isApplied, channels }: PagesOutcome, file: stri
   terminal.line(
     sentBy === 'agent' ? `Sent by the agent in ${dataDir}:` : `Sent by this command, as no agent runs in ${dataDir}:`,
   );
-  for (const channel of channels) terminal.line(`  ${lineOf(channel, channels)}`);
+  for (const channel of channels) terminal.line(`  ${channelLine(channel, channels)}`);
   if (sentBy === 'agent' && !isApplied) terminal.line(`The agent uses other channels until you run  reknit apply -f ${file}`);
 }
 
 /** A name holds only the host, because the rest of a URL is secret. Two channels of one service differ by their place in the file. */
-function lineOf(channel: ChannelResult, all: readonly ChannelResult[]): string {
+export function channelLine(channel: ChannelResult, all: readonly ChannelResult[]): string {
   const isAmbiguous = all.some((other) => other !== channel && other.name === channel.name);
   const name = isAmbiguous ? `${channel.name} (entry ${all.indexOf(channel) + 1})` : channel.name;
   return channel.accepted

@@ -43,6 +43,7 @@ import type { Paint } from '../output/sanitize.js';
 import { adviceOf, distinctIncidents, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
 import { titledTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
+import { watchLines } from '../output/watch.js';
 import type { Output } from '../schemas/outputs.js';
 import { paintRole } from './member-table.js';
 
@@ -138,6 +139,7 @@ function reportJson({
     modes: agent?.modes ?? [],
     drainedHosts: agent?.drainedHosts,
     killSwitch: agent?.killSwitch ?? null,
+    watch: agent?.watch,
     openIncidents: (agent?.open ?? []).map(({ id, subject, phase }) => ({ id, subject, phase: phase.kind })),
   };
 }
@@ -206,7 +208,7 @@ function show(terminal: Terminal, report: Report): void {
   const asked = { cluster, underWay, layout: layoutIn(cluster), members, agent, isHealthy: health === 'healthy' };
   for (const line of whyUnreachable(asked)) terminal.line(`  ${paint.red('unreachable')}  ${line}`);
   const ofStore = agent?.backup === undefined ? [] : backupLines(paint, agent.backup, Date.now());
-  for (const line of [...ofStore, ...databaseBackupLines(paint, conditions)]) terminal.line(line);
+  for (const line of [...ofStore, ...databaseBackupLines(paint, conditions), ...watchLines(paint, agent)]) terminal.line(line);
   showAgent(terminal, agent);
   for (const { text } of report.unsafe ?? []) terminal.line(`  ${paint.red('unsafe')}  ${text}`);
   const note = noteOnOtherDirectory(cluster);

@@ -1,7 +1,6 @@
 // `reknit up`: nodes of a store, components, or both, in the foreground under one agent, until a signal.
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { ProcessComponent } from '@reknit/kinds';
 import {
   awaitOwnName,
   DATA_DEFAULT,
@@ -18,6 +17,7 @@ import {
   NO_FILE,
   namedDirectory,
   namedStartDeclaration,
+  type OpenSettings,
   type PlanOptions,
   pathToStart,
   placementFlagsOf,
@@ -104,7 +104,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
   const dashboardPort = rest.dashboardPort ?? read.cluster?.dashboardPort;
   const hasUndeclaredNodes = read.cluster === undefined && rest.nodes === undefined && hasCluster(layout);
   const hint = file !== undefined && hasUndeclaredNodes ? undeclaredNodesHint(file, dataDir) : unreadFileHint(file);
-  const onlyAttaches = !hasCluster(layout) && components.length === 0 && host === undefined;
+  const onlyAttaches = !hasCluster(layout) && components.length === 0 && (host ?? read.watch) === undefined;
   if (onlyAttaches) await requireAgent(dataDir, hint);
   const memberFlags = read.cluster && {
     storageFlags: storageFlagsOf(read.cluster),
@@ -121,7 +121,7 @@ async function declaredStart(options: UpOptions): Promise<Start> {
     },
     {
       command: 'reknit up',
-      about: onlyAttaches ? dataDir : aboutBoth(layout, components, dataDir),
+      about: onlyAttaches ? dataDir : aboutBoth(layout, { components, watch: read.watch }, dataDir),
       terminal: terminalFor({ json }),
       json,
       hint: hint ?? (declaration?.source?.outlived && outlivedHint(file!)) ?? keptBackHint(file, declaration?.keptBack),
@@ -155,7 +155,7 @@ async function storedStart(error: unknown, { data, json = false }: UpOptions): P
   const hint = `warning: everything keeps running with its old settings, but the next start will fail: ${reasonOf(error)}`;
   return [
     { dataDir, layout, settings: { components, tls, asStored: true } },
-    { command: 'reknit up', about: aboutBoth(layout, components, dataDir), terminal: terminalFor({ json }), json, hint },
+    { command: 'reknit up', about: aboutBoth(layout, config, dataDir), terminal: terminalFor({ json }), json, hint },
   ];
 }
 
@@ -191,8 +191,12 @@ async function requireAgent(dataDir: string, hint: string | undefined): Promise<
   );
 }
 
-function aboutBoth(layout: Layout, components: readonly ProcessComponent[], dataDir: string): string {
-  const declared = components.map(({ name, instances }) => `${name} × ${instances}`);
+function aboutBoth(
+  layout: Layout,
+  { components = [], watch }: Pick<OpenSettings, 'components' | 'watch'>,
+  dataDir: string,
+): string {
+  const declared = [...components.map(({ name, instances }) => `${name} × ${instances}`), ...(watch ? ['the watch'] : [])];
   if (hasCluster(layout)) return [describeLayout(layout, dataDir), ...declared].join(' · ');
   return [...(declared.length === 0 ? ['no components on this host'] : declared), dataDir].join(' · ');
 }

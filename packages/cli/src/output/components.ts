@@ -10,7 +10,7 @@ import {
   type SubjectStatus,
   stateOf,
 } from '@reknit/health';
-import type { AgentStatus } from '@reknit/host/agent';
+import type { AgentConfig, AgentStatus } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { type Usage, usageByPid } from '@reknit/linux';
 import { type KeptFiles, keepsHost, sayKeptFiles } from '@reknit/model';
@@ -19,6 +19,10 @@ import { titledTable } from './table.js';
 import type { Paint } from './terminal.js';
 
 export const WATCH_ENDED = 'The watch has ended, and has left the services as they are.';
+
+/** True for `reknit watch`, unless a file has given it programs to run. */
+export const onlyWatches = ({ isOfWatch, components = [] }: Pick<AgentConfig, 'isOfWatch' | 'components'>): boolean =>
+  isOfWatch === true && components.every(({ policy }) => policy.isOwned);
 
 export function describeComponents(components: readonly ProcessComponent[]): readonly string[] {
   return components.map(({ name, instances, ports, command, policy, driver, replication, proxy, unit, container }) => {

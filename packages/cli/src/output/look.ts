@@ -52,7 +52,7 @@ function summaryOf({ services, lacks }: Look): string {
 }
 
 export function lookLines(paint: Paint, look: Look, now: number): readonly string[] {
-  const { services, lacks } = look;
+  const { services, lacks, ignore } = look;
   const ownerOf = ({ kind, name, component }: LookedService): string => (name === component ? kind : `${kind} ${name}`);
   const nameWidth = Math.max(...services.map(({ component }) => component.length));
   const ownerWidth = Math.max(...services.map((service) => ownerOf(service).length));
@@ -64,6 +64,7 @@ export function lookLines(paint: Paint, look: Look, now: number): readonly strin
     ...(rows.length === 0 ? [] : [...rows, '']),
     ...services.filter(isBroken).flatMap((service) => detailsOf(paint, service, now)),
     ...lacks.map(({ text, isFault }) => `  ${isFault ? paint.red('warning') : paint.yellow('note')}  ${text}`),
+    ...(ignore === undefined ? [] : [`  ${paint.yellow('ignored')}  ${ignore.join(', ')}`]),
     `  ${summaryOf(look)}`,
   ];
 }

@@ -123,6 +123,7 @@ export const MACHINE_OUTPUTS = {
         lastWords: v.optional(text('the most telling of its last lines, without secrets')),
         next: v.optional(text("the owner's command that tells more")),
       }),
+      ignore: v.optional(texts('what the watch leaves out')),
       lacks: rows(
         {
           what: oneOf(['systemd', 'journal', 'docker', 'processes']),

@@ -132,6 +132,17 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   modes: COMMANDS.status.result.entries.modes,
   drainedHosts: v.optional(texts('absent if there are none')),
   killSwitch: v.nullable(object(KILL_SWITCH, 'while the file is present the agent only observes; null: no agent answers')),
+  watch: v.optional(
+    object(
+      {
+        found: texts('the components that it has found on this host'),
+        ignore: texts('what it leaves out'),
+        channels: texts('who is paged'),
+        heartbeats: texts(),
+      },
+      'absent unless this host watches its machine',
+    ),
+  ),
   openIncidents: rows({ id: text(), subject: text(), phase: PHASE }),
   plan: v.optional(PLAN),
   backup: v.nullish(object(BACKUP, 'the continuous backup; null if none is declared or no agent answers')),

@@ -122,14 +122,16 @@ const below = group({
   ),
 });
 
-/** Reads the top level of the file. A file with components or a fleet has nodes only if it asks for them. */
+/** Reads the top level of the file. A file with components, a fleet or the watch has nodes only if it asks for them. */
 export const cluster: Group<ClusterSettings> = {
   shapes: { ...below.shapes, ...atTop.shapes },
   read(root, scope) {
     const declared = below.read(root, scope)?.cluster;
     const keys = BASIC_KEYS.filter((key) => root.has(key));
     if (!root.has('cluster'))
-      return keys.length === 0 && (root.has('components') || root.has('fleet')) ? undefined : atTop.read(root, scope);
+      return keys.length === 0 && ['components', 'fleet', 'watch'].some((key) => root.has(key))
+        ? undefined
+        : atTop.read(root, scope);
     for (const key of keys) {
       root.get(key);
       root.failAt(key, 'is at the top level: expected it below cluster');

@@ -13,6 +13,7 @@ import { checkPlacement, type Places } from './placement.js';
 import { port, text } from './scalars.js';
 import { field, inline, map, type Schema, type Values } from './schema.js';
 import { certificateFiles } from './tls.js';
+import { watchOf } from './watch.js';
 
 const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
   data: field(
@@ -34,9 +35,14 @@ const fieldsOf = <Kind extends Component>(component: Schema<Kind>) => ({
       hasExistingEtcd: value?.store !== undefined,
     }),
   }),
+  watch: field(
+    watchOf(component),
+    'With `true` each host also watches its units and containers, and itself. A declared component replaces the one that is found.',
+    { ifEmpty: 'refuse', provides: (value) => ({ isWatching: value !== undefined }) },
+  ),
   components: field(components(component), 'The programs to supervise, by their names.', {
     default: {},
-    provides: (_, root) => ({ componentNames: root.get('components').names }),
+    provides: (_, root, { isWatching }) => (isWatching ? {} : { componentNames: root.get('components').names }),
   }),
   pages: field(pages, 'The channels that page an operator when a fault cannot be repaired automatically.'),
   cluster: inline(cluster),
@@ -70,7 +76,7 @@ export function fileSchema<Kind extends Component>(component: Schema<Kind>): Sch
 }
 
 function checkSections(file: Sections, root: Field): void {
-  const { cluster, tls, backup, components = [] } = file;
+  const { cluster, tls, backup, watch, components = [] } = file;
   refuseStrayNodes(file, root);
   checkBackup(file, root);
   if (cluster?.placement !== undefined)
@@ -78,7 +84,8 @@ function checkSections(file: Sections, root: Field): void {
   if (cluster?.perHost) refuseUnfitHosts(file, root);
   if (cluster !== undefined && !root.has('cluster') && Object.keys(cluster).length === 0 && (tls ?? backup) === undefined)
     root.warn(EMPTY);
-  if (cluster === undefined && components.length === 0) root.warn('declares nothing to run: add a component, or  cluster:');
+  if ((cluster ?? watch) === undefined && components.length === 0)
+    root.warn('declares nothing to run: add a component, or  cluster:');
 }
 
 function placesOf({ fleet, cluster }: Sections): Places {

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { formatDuration } from '@reknit/base';
 import * as v from 'valibot';
 import {
+  formatNeededBy,
   HEARTBEAT_EVERY_MS,
   isHeaderValue,
   isHeartbeat,
@@ -11,7 +12,6 @@ import {
   objectionToHeader,
   PAGE_FORMATS,
   PAGE_KINDS,
-  type PageFormatName,
 } from '../rules.js';
 import { absolute } from './paths.js';
 import { didYouMean, duration, flag, oneOf, text } from './scalars.js';
@@ -205,22 +205,6 @@ const secret: Schema<ValueSource> = {
   read: (given, scope) => (given.isPresent ? secretSource.read(given, scope) : undefined),
 };
 const FORMATS_WITH_SECRET: readonly unknown[] = ['pagerduty', 'dingtalk', 'feishu'];
-/** These services refuse Reknit's own JSON, or show it raw. Slack shows its `text`. */
-const FORMATS_BY_HOST: ReadonlyMap<string, PageFormatName> = new Map([
-  ['api.telegram.org', 'telegram'],
-  ['events.eu.pagerduty.com', 'pagerduty'],
-  ['events.pagerduty.com', 'pagerduty'],
-  ['ntfy.sh', 'ntfy'],
-  ['oapi.dingtalk.com', 'dingtalk'],
-  ['qyapi.weixin.qq.com', 'wecom'],
-]);
-
-/** With a template ntfy makes a message of any JSON. */
-function formatNeededBy(webhook: ValueSource | undefined): PageFormatName | undefined {
-  const address = typeof webhook === 'string' ? URL.parse(webhook) : null;
-  if (address === null || address.searchParams.has('template') || address.searchParams.has('tpl')) return undefined;
-  return FORMATS_BY_HOST.get(address.hostname);
-}
 
 const KINDS = {
   webhook: refine(

@@ -32,7 +32,8 @@ export interface Scope {
         readonly hasContinuousBackup?: boolean;
       }
     | undefined;
-  /** The names of all components, for the sections that follow them. */
+  readonly isWatching?: boolean;
+  /** The names of all components, for the sections that follow them. They are unknown if the watch finds more. */
   readonly componentNames?: readonly string[];
   readonly component?: string;
   readonly instances?: number | undefined;

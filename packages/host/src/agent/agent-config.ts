@@ -4,7 +4,7 @@
 // The sections that come from reknit.yaml have their schema in @reknit/config, so a new field there needs no change in this file.
 
 import { messageOf } from '@reknit/base';
-import { isLoopback, isWildcard } from '@reknit/config';
+import { isLoopback, isWildcard, type Watch } from '@reknit/config';
 import { SECTIONS, stored } from '@reknit/config/stored';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { ExistingEtcd, NodeSpec } from '@reknit/members';
@@ -30,6 +30,7 @@ const driver = v.pipe(
   ),
 );
 const component = changing({ driver })(SECTIONS.component) as stored.Form<ProcessComponent>;
+const watch = changing({ template: component })(SECTIONS.watch) as stored.Form<Watch<ProcessComponent>>;
 const store = changing({ prefix: text, mayFound: maybe(flag) })(SECTIONS.store) as stored.Form<ExistingEtcd>;
 
 const declaration = {
@@ -39,6 +40,7 @@ const declaration = {
   ),
   pages,
   backup: v.optional(backup),
+  watch: v.optional(watch),
 };
 
 const node: stored.Form<NodeSpec> = object({
@@ -101,8 +103,10 @@ const configuration = object({
   nodes: list(node),
   /** The other programs that it supervises. Without nodes and a store it relies on local restarts and its journal alone. */
   components: maybe(list(component)),
-  /** With it the agent keeps `components` in step with the units and containers of the machine. Each is made from the template. */
-  discovery: v.optional(object({ template: component })),
+  /** With it the agent also watches the units and containers that it finds. */
+  watch: v.optional(watch),
+  /** `reknit watch` has written this. Its next start runs what is declared here, and reads no file. */
+  isOfWatch: maybe(flag),
   /** The bytes of this file are the cluster's secret. */
   secretFile: text,
   /** The etcd in which the engine keeps its records. The default is the keyspace `_system` of the nodes. */
@@ -128,7 +132,7 @@ const configuration = object({
   tls: maybe(tls),
   /** The continuous backup of the cluster at `clientEndpoints`. */
   backup: v.optional(backup),
-  /** It rises with each change of `components`, `pages` or `backup`. The default is 1. */
+  /** It rises with each change of `components`, `pages`, `backup` or `watch`. The default is 1. */
   revision: maybe(count),
   /** The declaration before this revision. */
   previous: maybe(object({ ...declaration, revision: count })),
@@ -158,10 +162,10 @@ export type GossipConfig = v.InferOutput<typeof gossip>;
 
 /** @throws AgentError 'bad-config' */
 export function parseAgentConfig(json: string): AgentConfig {
-  const { components = [], ...config } = parse(configuration, parseJson(json), 'the configuration');
+  const { components = [], ...config } = parse(configuration, withWatchSection(parseJson(json)), 'the configuration');
   const { nodes, rollout: latest, fleetRecord } = config;
   // A host of a fleet may only watch the others, and a watch may still have found nothing.
-  if (nodes.length + components.length === 0 && (config.gossip ?? config.discovery) === undefined)
+  if (nodes.length + components.length === 0 && (config.gossip ?? config.watch) === undefined)
     throw bad('nodes', 'is empty, and so is components: an agent needs something to supervise');
   for (const field of ['name', 'clientUrl', 'dataDir'] as const) {
     const twice = nodes.find((each, at) => nodes.findIndex((other) => other[field] === each[field]) < at);
@@ -175,6 +179,14 @@ export function parseAgentConfig(json: string): AgentConfig {
     clientEndpoints: config.clientEndpoints ?? nodes.map((each) => each.clientUrl),
     ...(components.length === 0 ? {} : { components }),
   };
+}
+
+/** The watch of 0.7.0 has stored `discovery`, and what it had found as its components. Those are found again under the same names. */
+export function withWatchSection(config: unknown): unknown {
+  const { discovery, ...rest } = Object(config);
+  if (discovery === undefined) return config;
+  const { components: _found, previous: _earlier, rollout: _change, ...kept } = rest;
+  return { ...(rest.watch === undefined ? { ...kept, watch: discovery } : rest), isOfWatch: true };
 }
 
 /** @throws AgentError 'bad-config' */

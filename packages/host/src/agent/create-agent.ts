@@ -7,6 +7,7 @@ import { createAgentCore, ENGINE_DEFAULTS, type Engine } from '@reknit/engine';
 import type { DeclarationReport } from '@reknit/health';
 import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/members';
 import { Journal, NO_STORE } from '@reknit/model';
+import type { ComponentDriver } from '@reknit/programs';
 import { componentsInEffect } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
@@ -45,6 +46,8 @@ import { ownRemoval } from './roster/roster-keeper.js';
 import { stopHost } from './stop-host.js';
 import { markStopping, pendingStop } from './stop-mark.js';
 import { upstreamsOptionsOf } from './upstreams.js';
+import { FoundComponents } from './watch/found-components.js';
+import { describeWatch } from './watch/watch-status.js';
 
 export interface RunningAgent {
   readonly engine: Engine;
@@ -67,8 +70,14 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const { store, existing, ...clients } = openStores(config, platform);
   const specification = new Specification(config, platform.configFile, clock);
   let components = componentsInEffect(COMPONENT_RULES, specification.record);
+  const watched: FoundComponents = new FoundComponents(components, {
+    ...{ log, specification, dataDir: config.dataDir, host: config.gossip?.host },
+    driver: () => processDriver(),
+    refreshSubjects: () => engine.refreshSubjects(),
+  });
+  const rolloutDriver = (): ComponentDriver => watched.rolloutDriver();
   const { driver, processDriver, gossip, fencingWatchdog, peerOf, ...drivers } = await createAgentDriver(
-    { config, components },
+    { config, components: watched.all },
     platform,
     () => running.engine,
     { dispatch, events },
@@ -77,7 +86,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   platform.guards?.declare(components);
   const channels = new AgentChannels(runtime, config.pages ?? [], {
     ...platform,
-    channelOf: (spec) => quotingOnlyIfSafe(platform.channelOf(spec), () => components, drivers.ownedDriver),
+    channelOf: (spec) => quotingOnlyIfSafe(platform.channelOf(spec), () => watched.all, drivers.ownedDriver),
   });
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const ownPasswords = new OwnPasswords({ components: () => components, passwordsOf: replication.passwordsOf });
@@ -111,7 +120,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     rollouts: {
       journal: specification,
       rules: COMPONENT_RULES,
-      driver: processDriver,
+      driver: rolloutDriver,
       isInFleet: config.gossip !== undefined,
       reconfigure: replication.reload,
       async findObstacle(next: Declaration, preview): Promise<string | undefined> {
@@ -142,7 +151,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     },
   });
   const fleetRollouts: FleetRollouts | undefined =
-    gossip && new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver, peerOf });
+    gossip &&
+    new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver: rolloutDriver, peerOf });
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
@@ -169,6 +179,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     events,
     dispatch,
     specification,
+    found: watched,
     backup: () => backup.report(),
     owners: () => drivers.ownedDriver().owners,
   });
@@ -189,6 +200,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     runtime,
     rollouts,
     specification,
+    found: () => watched.components,
     fleetRollouts,
     roster: drivers.roster,
     obstacles: () => obstaclesOf(specification.declaration, processDriver),
@@ -210,6 +222,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       ...othersOf(gossip),
       backup: backup.report(),
       dashboardUrl: dashboard?.url,
+      watch: describeWatch(specification.declaration, watched),
       releases: specification.releases(fallBacks.inForce),
     }),
     withVotes: (why) => (gossip === undefined ? why : withVotes(why, gossip, driver.subjects)),

@@ -22,7 +22,7 @@ export { lastResortOf } from '@reknit/store';
 export { exposedSecretWarning, followSecretFile, nextSecretPath, previousSecretPath, SECRET_CACHE_MS } from '../secret-file.js';
 export { judgeCertificateFiles } from '../tls/judge-files.js';
 export { runAgentCommand } from './agent-command.js';
-export { type AgentConfig, type GossipConfig, parseAgentConfig } from './agent-config.js';
+export { type AgentConfig, type GossipConfig, parseAgentConfig, withWatchSection } from './agent-config.js';
 export { type AgentConnection, connectInProcess, type ModeSetting, type PauseScope } from './agent-connection.js';
 export { AgentError, type AgentErrorCode, detailOf } from './agent-error.js';
 export {
@@ -66,7 +66,6 @@ export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdr
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
 export type { RolloutReport } from './desired/specification.js';
 export { withdrawnIn } from './desired/withdrawn.js';
-export { componentFor, servicesIn } from './discovery.js';
 export { whyFencingFails } from './guards/fencing-proof.js';
 export { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
@@ -97,4 +96,5 @@ export {
   successionEnvironment,
   versionOf,
 } from './succession.js';
+export { componentFor, declaredAndFound, isIgnoredService, readFound } from './watch/found-services.js';
 export { watchdogEnvironment, watchdogSuccessor } from './watchdog.js';

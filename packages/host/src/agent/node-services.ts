@@ -8,15 +8,15 @@ import type { AgentConfig } from './agent-config.js';
 import { agentDirectory, readAgentFile } from './agent-files.js';
 import { watchExpiry } from './certificate-expiry.js';
 import { DashboardListener, type LoadDashboard } from './dashboard/listener.js';
-import { Discovery } from './discovery.js';
 import { startObservation } from './observe/observation.js';
 import { rotateOwnLogs } from './own-logs.js';
 import type { AgentPlatform, AgentServices, ServiceSources } from './platform.js';
+import { Discovery } from './watch/discovery.js';
 
 export async function startNodeServices(
   config: AgentConfig,
   { runtime, secret, tls }: Pick<AgentPlatform, 'runtime' | 'secret' | 'tls'>,
-  { driver, backup, owners, ...sources }: ServiceSources,
+  { driver, backup, owners, found, ...sources }: ServiceSources,
   loadDashboard: LoadDashboard | undefined,
 ): Promise<AgentServices> {
   const { engine, events, specification } = sources;
@@ -47,9 +47,10 @@ export async function startNodeServices(
       stateFile: join(agentDirectory(config.dataDir), 'certificates-reported'),
       report: (notice) => engine.notify(notice),
     });
-  const discovery = config.discovery && new Discovery(config.discovery, runtime, { owners, ...sources });
+  const discovery = new Discovery(runtime, { owners, found, specification });
+  await discovery.begin();
   const stop = (): Promise<void> => {
-    discovery?.end();
+    discovery.end();
     logs.end();
     expiry?.cancel();
     dashboard?.close();

@@ -22,6 +22,7 @@ import type { EventLog } from './event-log.js';
 import type { FencingWatchdogOptions } from './fencing-watchdog.js';
 import type { AgentGuards } from './guards/agent-guards.js';
 import type { PrimaryRoutes } from './primary-route.js';
+import type { FoundComponents } from './watch/found-components.js';
 
 export interface AgentPlatform {
   readonly runtime: Runtime;
@@ -69,6 +70,7 @@ export interface ServiceSources {
   readonly dispatch: Dispatch;
   readonly events: EventLog;
   readonly specification: Specification;
+  readonly found: FoundComponents;
   readonly backup: () => BackupReport | undefined;
   /** Those that the driver uses. */
   readonly owners: () => Owners;

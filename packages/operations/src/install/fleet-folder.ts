@@ -46,7 +46,7 @@ export const UNIT = 'reknit.service';
 export const YAML = 'reknit.yaml';
 /** A host belongs to this cluster if it has one of these files as the folder has it. */
 export const IDENTITY_FILES: readonly string[] = ['secret', 'certs/key.pem'];
-const DECLARATION = [['components'], ['pages'], ['backup']];
+const DECLARATION = [['components'], ['pages'], ['backup'], ['watch']];
 const LOGIN = v.strictObject({ user: v.optional(v.string()), sshConfig: v.optional(v.string()) });
 
 /**
@@ -131,7 +131,7 @@ export function readMachine(dir: string, machine: Machine): FleetMachine {
   return { ...machine, files, copy: attempt(() => readReknitText(join(folder, YAML))) };
 }
 
-/** Returns `text` with the components, pages and backup of `source`. */
+/** Returns `text` with the components, pages, backup and watch of `source`. */
 export const withDeclarationOf = (source: string, text: string): string => withSectionsOf(text, { source, paths: DECLARATION });
 
 export const areEquivalent = (left: string, right: string): boolean => isDeepStrictEqual(valuesOf(left), valuesOf(right));

@@ -6,7 +6,7 @@ import { timeOfLine } from '@reknit/examine';
 import { agentLogPath, componentsDirectory } from '@reknit/host/agent';
 import { instantiate } from '@reknit/launch';
 import { subjectsNamed } from '../cluster/agent/agent-request.js';
-import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { readConfigWithFound } from '../cluster/layout/agent-config.js';
 import { privateMemberIn } from '../cluster/layout/layout.js';
 import { sleep } from '../common/sleep.js';
 import { LogFile, type RawLine } from './log-file.js';
@@ -56,7 +56,7 @@ export function logSources(dataDir: string, name: string | undefined): readonly 
 }
 
 function declaredSources(dataDir: string): readonly (LogSource & { readonly component: string })[] {
-  const { nodes = [], components = [] } = readAgentConfig(dataDir) ?? {};
+  const { nodes = [], components = [] } = readConfigWithFound(dataDir) ?? {};
   const ofInstances = components.flatMap((component) =>
     subjectsOf(component).map((subject, at) => {
       const { file } = instantiate(component, { instance: at + 1, port: component.ports[at] }).log;

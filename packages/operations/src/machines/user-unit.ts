@@ -1,5 +1,5 @@
 // The units of `reknit unit`. That of `reknit init` is made into one for a reknit.yaml on this machine, by default for a user's own systemd.
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { ROOT_WATCH_DIRECTORY } from '../cluster/deployment/running-watch.js';
 import { MAIN } from '../cluster/layout/installation.js';
 import { readSettingsFile } from '../cluster/layout/settings.js';
@@ -45,22 +45,38 @@ function requireOneLineEach(lines: readonly string[]): void {
     throw invalidError('a path has a line break, or ends with a backslash', 'a unit cannot name it, so rename it');
 }
 
+export const WATCH_UNIT_MARK = '"reknit unit --watch" has written this file.';
+
+/** It is private, unlike the unit. */
+export const watchEnvironmentPath = (dataDir: string): string => join(resolve(dataDir), 'environment');
+
+export interface WatchUnitOptions {
+  readonly data?: string | undefined;
+  readonly dashboardPort?: number | undefined;
+  readonly metricsPort?: number | undefined;
+}
+
 /** A system unit for `reknit watch`. No command stays beside the agent, which would take half as much memory again. */
-export function watchUnit(data: string = ROOT_WATCH_DIRECTORY): string {
+export function watchUnit({ data = ROOT_WATCH_DIRECTORY, dashboardPort, metricsPort }: WatchUnitOptions = {}): string {
+  const ports = Object.entries({ dashboard: dashboardPort, metrics: metricsPort }).flatMap(([name, port]) =>
+    port === undefined ? [] : `--${name}-port=${port}`,
+  );
   const command = (...words: string[]): string => commandLine([process.execPath, MAIN, ...words, '--data', resolve(data)]);
   const { DOCKER_HOST } = process.env;
   const lines = [
-    '# Watches the units and containers of this machine. "reknit unit --watch" has written this file.',
+    `# Watches the units and containers of this machine. ${WATCH_UNIT_MARK}`,
     '[Unit]',
     'Description=Reknit: the watch over units and containers',
-    'After=docker.service',
+    'After=network.target docker.service',
+    `RequiresMountsFor=${quoted(resolve(data))}`,
     '',
     '[Service]',
     '# A shell beside the agent replaces it if it dies or hangs.',
     'Type=forking',
     'GuessMainPID=no',
     ...(DOCKER_HOST ? [`Environment=${quoted(`DOCKER_HOST=${DOCKER_HOST}`)}`] : []),
-    `ExecStart=${command('watch', '--detach', '--take-over')}`,
+    `EnvironmentFile=-${plain(watchEnvironmentPath(data))}`,
+    `ExecStart=${command('watch', '--detach', '--take-over', ...ports)}`,
     `ExecStop=${command('down', '--fail-if-lost')}`,
     'OOMPolicy=continue',
     'Restart=on-failure',

@@ -1,7 +1,6 @@
 // Writes the services that were found as a `reknit.yaml`. Probes and repairs are only suggested, because the user must choose them.
 
-import { parseReknitFile } from '@reknit/host/components';
-import type { ProcessComponent } from '@reknit/kinds';
+import { isIgnoredService, readFound } from '@reknit/host/agent';
 import {
   createOwners,
   discover,
@@ -11,31 +10,32 @@ import {
   type Owners,
   pidsOf,
 } from '@reknit/owners';
+import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { inOneLine, pagesLines } from './channel-flags.js';
 import { lacksOf, requireOwner } from './lacks.js';
+import { settingsOfWatch } from './watch-settings.js';
 
-const HEAD = `# The services that "reknit watch" has found. Remove those that you do not care about, and add probes to the others.
-# End a running watch with  reknit down , and start this file with  reknit up -d -f FILE .
+const HEAD = `# The services that "reknit watch" has found. Add probes where you want them. What you remove is found again, unless it is ignored.
+# Give this file to a running watch with  reknit apply -f FILE , or start it with  reknit up -d -f FILE .
 # Nothing is restarted unless a component says  recover: { mode: active } ; see docs/watch.md.`;
 
 const WEB_PORTS = [80, 3000, 5000, 8000, 8080];
 
-/** Returns what every component of a watch is, apart from its names. */
-export function templateComponent(): ProcessComponent {
-  const read = parseReknitFile('components: { service: { unit: service } }', '/');
-  if (!read.ok) throw new Error(read.problems[0]?.text);
-  return read.file.components[0]!;
-}
-
-/** YAML would read some names as a number, a boolean or null, and a unit's name may contain backslashes. */
-const scalar = (text: string): string =>
-  /^[a-z][\w./@-]*$/.test(text) && !/^(true|false|null)$/i.test(text) ? text : JSON.stringify(text);
-
-/** Returns the text of the file, and what could not be seen for it. @throws OperationError if no owner answers */
-export async function declarationText(owners: Owners = createOwners()): Promise<{ text: string; warnings: readonly string[] }> {
-  const discovery = await discover(owners);
+/**
+ * Returns the text of the file, and what could not be seen for it.
+ * @param dataDir that of the watch, whose names and settings the file keeps
+ * @throws OperationError if no owner answers
+ */
+export async function declarationText(
+  dataDir: string,
+  owners: Owners = createOwners(),
+): Promise<{ text: string; warnings: readonly string[] }> {
+  const config = readAgentConfig(dataDir);
+  const { watch, pages } = settingsOfWatch(config);
+  const discovery = await discover(owners, readFound(dataDir).services);
   const lacks = await lacksOf(owners, discovery);
   requireOwner(discovery, lacks);
-  const { services } = discovery;
+  const services = discovery.services.filter((each) => !isIgnoredService(watch, each));
   const listeners = listenersSeenBy('self');
   const entryOf = async ({ kind, name, component }: FoundService): Promise<string> => {
     const [state, declared] = await Promise.all([owners[kind].read(name), owners[kind].declaration(name)]);
@@ -56,10 +56,18 @@ export async function declarationText(owners: Owners = createOwners()): Promise<
     const remark =
       declared?.hasHealthCheck === true ? '    # Its own health check is its probe.' : probe && `    # detect: [{ ${probe} }]`;
     const dependsOn =
-      needs.length > 0 ? `    recover: { dependsOn: [${needs.map((other) => scalar(other.component)).join(', ')}] }` : undefined;
-    return [`  ${scalar(component)}:`, `    ${kind}: ${scalar(name)}`, remark, dependsOn].filter(Boolean).join('\n');
+      needs.length > 0
+        ? `    recover: { dependsOn: [${needs.map((other) => inOneLine(other.component)).join(', ')}] }`
+        : undefined;
+    return [`  ${inOneLine(component)}:`, `    ${kind}: ${inOneLine(name)}`, remark, dependsOn].filter(Boolean).join('\n');
   };
   const entries = await Promise.all(services.map(entryOf));
-  const text = [HEAD, entries.length === 0 ? 'components: {}' : 'components:', ...entries, ''].join('\n');
+  const { template: _, ...fields } = watch;
+  const settings = [
+    ...(config?.isOfWatch === true ? [`data: ${inOneLine(dataDir)}`] : []),
+    `watch: ${Object.keys(fields).length === 0 ? true : inOneLine(fields)}`,
+    ...pagesLines(pages),
+  ];
+  const text = [HEAD, ...settings, entries.length === 0 ? 'components: {}' : 'components:', ...entries, ''].join('\n');
   return { text, warnings: lacks.map((lack) => lack.text) };
 }

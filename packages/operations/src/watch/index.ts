@@ -1,3 +1,13 @@
-export { declarationText, templateComponent } from './declaration.js';
+export { type ChannelFlags, parseChannels } from './channel-flags.js';
+export { declarationText } from './declaration.js';
 export { isBroken, type Look, type LookedService, lookAtMachine } from './look.js';
-export { claimWatch } from './watch-directory.js';
+export { claimWatch, requireWatchDirectory, watchedByFile, watchingAlready } from './watch-directory.js';
+export {
+  layoutOfWatch,
+  saveWatchSettings,
+  settingsOfWatch,
+  type WatchEdit,
+  type WatchSettings,
+  withEdit,
+} from './watch-settings.js';
+export { enableWatchUnit, removeWatchUnit, requireUnitAccess, WATCH_UNIT_PATH } from './watch-unit.js';

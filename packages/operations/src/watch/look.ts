@@ -1,13 +1,13 @@
 // One look at the units and containers of this machine: which are broken now, and why. It changes nothing, and connects to no service.
 
 import { judgeSubject, type SubjectFacts } from '@reknit/health';
-import { componentFor } from '@reknit/host/agent';
+import { componentFor, isIgnoredService } from '@reknit/host/agent';
 import type { Examination, RootCause } from '@reknit/model';
 import { createOwners, discover, type FoundService, type Lack, type Owner, type Owners, type ServiceState } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
 import { commandForOutput, examineOwned, factsOfLook } from '@reknit/services';
-import { templateComponent } from './declaration.js';
 import { lacksOf, requireOwner } from './lacks.js';
+import { type WatchSettings, watchSection } from './watch-settings.js';
 
 export interface LookedService extends FoundService {
   /** `running` says nothing about whether it serves. Only its owner's health check makes it `healthy`. */
@@ -27,6 +27,16 @@ export interface Look {
   readonly isWell: boolean;
   readonly services: readonly LookedService[];
   readonly lacks: readonly Lack[];
+  /** The entries of `watch.ignore`. What they name is left out. */
+  readonly ignore?: readonly string[] | undefined;
+}
+
+export interface LookOptions {
+  /** What a watch has found before, which keeps its names. */
+  readonly known?: readonly FoundService[];
+  readonly watch?: WatchSettings['watch'];
+  /** This host's name in its fleet. */
+  readonly host?: string | undefined;
 }
 
 /** A look may meet a crash loop in the moment in which it runs. */
@@ -72,15 +82,16 @@ export const isBroken = ({ state }: Pick<LookedService, 'state'>): boolean => ['
 /** It closes the owners. @throws OperationError if no owner answers */
 export async function lookAtMachine(
   runtime: Runtime,
-  known: readonly FoundService[] = [],
+  { known = [], watch = watchSection(), host }: LookOptions = {},
   owners: Owners = createOwners(),
 ): Promise<Look> {
-  const discovery = await discover(owners, known);
+  const found = await discover(owners, known);
+  const discovery = { ...found, services: found.services.filter((each) => !isIgnoredService(watch, each, host)) };
   const read = ({ kind, name }: FoundService): Promise<ServiceState | Error> =>
     owners[kind].read(name).catch((error: Error) => error);
   const [lacks, states] = await Promise.all([lacksOf(owners, discovery), Promise.all(discovery.services.map(read))]);
   requireOwner(discovery, lacks);
-  const template = templateComponent();
+  const { template, ignore } = watch;
   const suspects = discovery.services.flatMap((service, index) => {
     const state = states[index]!;
     return state instanceof Error || !isSuspect(state, runtime) ? [] : { service, state };
@@ -111,5 +122,5 @@ export async function lookAtMachine(
       ...(isBroken(verdict) && details),
     };
   });
-  return { isWell: !services.some(isBroken) && !lacks.some(({ isFault }) => isFault), services, lacks };
+  return { isWell: !services.some(isBroken) && !lacks.some(({ isFault }) => isFault), services, lacks, ignore };
 }

@@ -38,14 +38,23 @@ export interface RolloutSettings {
   readonly probe?: unknown;
 }
 
-/** A rollout only compares `pages` and `backup`. */
+/** A rollout only compares `pages`, `backup` and `watch`. */
 export interface Declaration {
   readonly components: readonly Component[];
   readonly pages: readonly unknown[];
   readonly backup?: object | undefined;
+  readonly watch?: object | undefined;
   /** Only the declaration of a whole fleet has these. Its other fields then serve only for planning. */
   readonly shares?: readonly Share[];
 }
+
+/** Leaves out whatever else the value has, such as a revision or the shares. */
+export const bare = ({ components, pages, backup, watch }: Declaration): Declaration => ({
+  components,
+  pages,
+  ...(backup && { backup }),
+  ...(watch && { watch }),
+});
 
 /** What one host of a fleet is to declare. */
 export interface Share extends Declaration {

@@ -26,13 +26,13 @@ export function difference(
   });
   const samePages = JSON.stringify(before.pages) === JSON.stringify(after.pages);
   const ofPages: readonly Change[] = samePages ? [] : [{ kind: 'refreshed', subjects: [], causes: ['pages'] }];
-  return [...changes, ...ofPages, ...changeOfBackup(before, after)];
+  return [...changes, ...ofPages, ...changeOf('backup', before, after), ...changeOf('watch', before, after)];
 }
 
 export const isSame = (rules: ComponentRules, one: Declaration, other: Declaration): boolean =>
   one.shares?.length === other.shares?.length &&
   (one.shares ?? []).every((share) => other.shares?.some((each) => each.host === share.host && isSame(rules, share, each))) &&
-  JSON.stringify([one.pages, one.backup]) === JSON.stringify([other.pages, other.backup]) &&
+  JSON.stringify([one.pages, one.backup, one.watch]) === JSON.stringify([other.pages, other.backup, other.watch]) &&
   one.components.length === other.components.length &&
   one.components.every((component) =>
     other.components.some(
@@ -43,9 +43,10 @@ export const isSame = (rules: ComponentRules, one: Declaration, other: Declarati
     ),
   );
 
-function changeOfBackup({ backup: old }: Declaration, { backup: next }: Declaration): readonly Change[] {
+function changeOf(section: 'backup' | 'watch', before: Declaration, after: Declaration): readonly Change[] {
+  const [old, next] = [before[section], after[section]];
   if (JSON.stringify(old) === JSON.stringify(next)) return [];
-  return [{ kind: old === undefined ? 'added' : next === undefined ? 'removed' : 'refreshed', subjects: [], causes: ['backup'] }];
+  return [{ kind: old === undefined ? 'added' : next === undefined ? 'removed' : 'refreshed', subjects: [], causes: [section] }];
 }
 
 function changesOf(

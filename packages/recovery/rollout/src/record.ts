@@ -4,7 +4,7 @@
 import type { RootCause } from '@reknit/model';
 import { componentOf, isFilePath } from '@reknit/model';
 import type { ProcessIdentity } from '@reknit/runtime';
-import type { Component, ComponentRules, Declaration } from './components.js';
+import { bare, type Component, type ComponentRules, type Declaration } from './components.js';
 
 /** All that is durable. It is written as a whole, so its parts change together or not at all. */
 export interface RolloutRecord<Declared extends Declaration = Declaration> {
@@ -43,7 +43,7 @@ export const compareStamps = (a: Stamp, b: Stamp): number =>
 
 export interface Change {
   readonly kind: 'added' | 'removed' | 'scaled' | 'refreshed' | 'reloaded' | 'restarted';
-  /** This is absent if the change is about `pages` or `backup`, which `causes` then names. */
+  /** This is absent if the change is about `pages`, `backup` or `watch`, which `causes` then names. */
   readonly component?: string;
   /** A host that is away or has refused a revision, and takes this one once it can. */
   readonly awaitedHost?: string;
@@ -247,11 +247,7 @@ export function inheritedFrom(
 }
 
 /** Returns the record of the next revision. */
-export function revised(
-  { declaration, revision, fleet }: RolloutRecord,
-  { components, pages, backup, shares }: Declaration,
-  rollout: Rollout,
-): RolloutRecord {
-  const next = { components, pages, ...(backup && { backup }), ...(shares && { shares }) };
+export function revised({ declaration, revision, fleet }: RolloutRecord, wanted: Declaration, rollout: Rollout): RolloutRecord {
+  const next = { ...bare(wanted), ...(wanted.shares && { shares: wanted.shares }) };
   return { declaration: next, revision: revision + 1, previous: { revision, ...declaration }, rollout, ...(fleet && { fleet }) };
 }

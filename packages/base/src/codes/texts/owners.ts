@@ -1,7 +1,7 @@
 // The texts about services that systemd or Docker runs.
 export const OWNERS = {
   'command.only-a-watch':
-    'this agent belongs to "reknit watch", which finds its components by itself; end it with  reknit down , and start a file with  reknit up -d -f FILE',
+    'this agent belongs to "reknit watch", so the file needs  watch: true ; or end it with  reknit down , and start the file with  reknit up -d -f FILE',
   'command.owned': '{subject} is run by systemd or Docker: stop it there',
   'component.unprobed': 'running, not probed',
   'owner.cut-off': 'it is cut off from the {namespace} namespace of {name}',

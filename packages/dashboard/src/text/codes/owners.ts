@@ -1,7 +1,7 @@
 // The Chinese texts about services that systemd or Docker runs.
 export const OWNERS = {
   'command.only-a-watch':
-    '这个 Agent 属于“reknit watch”，它自行发现组件；请先用  reknit down  结束它，再用  reknit up -d -f FILE  启动文件',
+    '这个 Agent 属于“reknit watch”，所以文件里需要  watch: true ；或者先用  reknit down  结束它，再用  reknit up -d -f FILE  启动文件',
   'command.owned': '{subject} 由 systemd 或 Docker 运行：请在那里停止它',
   'component.unprobed': '运行中，未探测',
   'owner.cut-off': '它已与 {name} 的 {namespace} 命名空间断开',

@@ -2,6 +2,7 @@
 
 import type { PageSpec } from '@reknit/config';
 import type { Engine, Why } from '@reknit/engine';
+import type { ProcessComponent } from '@reknit/kinds';
 import type { ExistingEtcd } from '@reknit/members';
 import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
@@ -71,11 +72,13 @@ interface FleetCommands {
 
 /** Handlers reach the machine only through these, so they also run in virtual time. */
 export interface AgentParts {
-  readonly config: Pick<AgentConfig, 'dataDir' | 'nodes' | 'gossip' | 'discovery'>;
+  readonly config: Pick<AgentConfig, 'dataDir' | 'nodes' | 'gossip' | 'isOfWatch'>;
   readonly engine: Engine;
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
   readonly specification: Specification;
+  /** The components that the watch has found. */
+  readonly found: () => readonly ProcessComponent[];
   /** This is absent outside a fleet. */
   readonly fleetRollouts?: FleetCommands | undefined;
   /** This is absent without `fleet.remoteCommands`. */

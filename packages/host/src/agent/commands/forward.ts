@@ -11,13 +11,14 @@ export type Named = Partial<Record<'subject' | 'component' | 'id' | 'by', string
 
 /** Returns undefined if the command is for this host, or if no host that reports has what it names. */
 export function otherHostOf({ runsOn }: CommandEntry, input: Named, parts: AgentParts): string | undefined {
-  const { engine, specification, config } = parts;
+  const { engine, specification, config, found: foundHere } = parts;
   const name = input.subject ?? input.component ?? input.id;
   if (runsOn === 'any-host' || name === undefined) return undefined;
   const stateHere = () => engine.status().subjects.find((each) => each.subject === name)?.state;
   const isHere = {
     'subject-host': () => (stateHere() ?? 'elsewhere') !== 'elsewhere',
-    'component-host': () => stateHere() !== undefined || specification.declaration.components.some((each) => each.name === name),
+    'component-host': () =>
+      stateHere() !== undefined || [...specification.declaration.components, ...foundHere()].some((each) => each.name === name),
     'incident-host': () => engine.incidents().some((each) => each.id.startsWith(name)),
     'operation-host': () => name.endsWith(`@${config.gossip?.host}`),
   };

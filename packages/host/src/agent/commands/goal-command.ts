@@ -1,6 +1,7 @@
 // The command by which an agent judges a goal. It answers as soon as the goal or one of its parts changes its state, and otherwise
 // after a few seconds.
 import { attempt, type Millis } from '@reknit/base';
+import { subjectsOf } from '@reknit/config';
 import type { EngineStatus } from '@reknit/health';
 import { readLastLine } from '@reknit/members';
 import { advanceGoal, type Goal, type GoalFacts, outdatedIn } from '@reknit/rollout';
@@ -37,7 +38,7 @@ async function watchGoal(given: Goal, parts: AgentParts): Promise<Goal> {
   let known = given.parts.length > 0 ? statesOf(given) : undefined;
   for (;;) {
     const now = clock.now();
-    goal = advanceGoal(goal, factsOf(parts, store), now - judgedAt);
+    goal = advanceGoal(goal, factsOf(parts, store, goal), now - judgedAt);
     judgedAt = now;
     known ??= statesOf(goal);
     const isNews = statesOf(goal) !== known;
@@ -74,15 +75,17 @@ class StoreWatch {
   }
 }
 
-function factsOf({ engine, config, specification, runtime }: AgentParts, store: StoreWatch): GoalFacts {
+function factsOf({ engine, config, specification, runtime, found }: AgentParts, store: StoreWatch, { aim }: Goal): GoalFacts {
   const refusalOf = (member: string): string | undefined => {
     const { logFile = '' } = config.nodes.find(({ name }) => name === member) ?? {};
     return /^reknit node: (.*)/s.exec(attempt(() => readLastLine(runtime.disk, logFile)) ?? '')?.[1];
   };
   const status = engine.status();
+  // A start has not failed because of what the watch has found.
+  const leftOut = new Set(aim.kind === 'up' ? found().flatMap(subjectsOf) : []);
   return {
-    status,
-    components: specification.declaration.components,
+    status: { ...status, subjects: status.subjects.filter(({ subject }) => !leftOut.has(subject)) },
+    components: [...specification.declaration.components, ...found()],
     members: config.nodes.map(({ name }) => name),
     isInFleet: config.gossip !== undefined,
     outdated: outdatedIn(specification.report),

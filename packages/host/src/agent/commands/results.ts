@@ -12,6 +12,7 @@ import type { BackupReport } from '../backup/duty.js';
 import type { PagesTest } from '../channels/test-pages.js';
 import type { ApplyAnswer } from '../desired/rollout.js';
 import type { CurrentRelease, RolloutReport } from '../desired/specification.js';
+import type { WatchStatus } from '../watch/watch-status.js';
 import { NOTICES, UNAVAILABLE } from './cause-schema.js';
 import { CODE, CODED, flag, integer, list, mark, number, objectOf, oneOf, text, texts } from './fields.js';
 import { FACTS, INCIDENT, PROCESS } from './incident-schema.js';
@@ -37,6 +38,7 @@ export interface AgentStatus extends EngineStatus {
   readonly releases?: readonly CurrentRelease[];
   /** It is absent unless a backup is declared. */
   readonly backup?: BackupReport | undefined;
+  readonly watch?: WatchStatus | undefined;
   /** It is absent unless it was asked for. */
   readonly evidence?: HealthEvidence | undefined;
 }
@@ -159,7 +161,7 @@ export const WHY = objectOf<Why>()({
 
 export const CHANGE = v.object({
   kind: oneOf(['added', 'removed', 'scaled', 'refreshed', 'reloaded', 'restarted']),
-  component: v.optional(text('Absent for a change of pages or backup, which causes then names.')),
+  component: v.optional(text('Absent for a change of pages, backup or watch, which causes then names.')),
   awaitedHost: v.optional(text('A host that takes the revision once it can.')),
   subjects: texts(),
   causes: texts('Names of fields and paths of files, never their values.'),

@@ -14,7 +14,6 @@ import { AgentError } from '../agent-error.js';
 import { agentLogPath } from '../agent-files.js';
 import { FLEET_REQUEST, type FleetReply, HOST_ORDER } from '../desired/fleet-messages.js';
 import type { Declaration } from '../desired/rollout.js';
-import { BY_DISCOVERY } from '../discovery.js';
 import { areMemberAnswers } from '../gossip/health-message.js';
 import { PROCESS_IDENTITY } from '../process-identity.js';
 import { stopHost } from '../stop-host.js';
@@ -83,10 +82,10 @@ export const COMMANDS = {
     input: v.object({}),
     result: anyObject() as v.GenericSchema<Declared>,
     callers: ['peer'],
-    handle: (_, { config: { dataDir, nodes }, specification: { declaration } }) => ({
+    handle: (_, { config: { dataDir, nodes }, specification: { declaration }, found }) => ({
       dataDir,
       nodes: nodes.map(({ name }) => ({ name })),
-      components: declaration.components,
+      components: [...declaration.components, ...found()],
     }),
   }),
   /** Runs the part of a command that needs this host's files. The task checks its input, and its output has its result. */
@@ -215,9 +214,9 @@ export const COMMANDS = {
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
     async handle(request, { config, specification, rollouts }) {
-      if (config.discovery !== undefined && request.by !== BY_DISCOVERY)
-        throw new AgentError('refused', say('command.only-a-watch'));
       const declaration = parseDeclaration(request.declaration);
+      if (config.isOfWatch === true && declaration.watch === undefined)
+        throw new AgentError('refused', say('command.only-a-watch'));
       specification.requireWritable();
       return await rollouts.apply({ ...request, declaration });
     },

@@ -1,6 +1,6 @@
 // The types of a rollout, narrowed to the declarations of this agent.
 
-import type { BackupSettings, PageSpec } from '@reknit/config';
+import type { BackupSettings, PageSpec, Watch } from '@reknit/config';
 import { subjectsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
 import { changedFields } from '@reknit/programs';
@@ -13,6 +13,7 @@ export interface Declaration {
   readonly components: readonly ProcessComponent[];
   readonly pages: readonly PageSpec[];
   readonly backup?: BackupSettings | undefined;
+  readonly watch?: Watch<ProcessComponent> | undefined;
 }
 
 export type ApplyRequest = AnyApplyRequest<Declaration>;

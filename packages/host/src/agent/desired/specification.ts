@@ -55,11 +55,12 @@ export class Specification implements RolloutJournal {
 
   /** @param path undefined if the agent may not change its configuration */
   constructor(config: AgentConfig, path: string | undefined, clock: Clock) {
-    const { components = [], pages = [], backup, revision = 1, previous, rollout, fleetRecord: fleet } = config;
+    const { components = [], pages = [], backup, watch, revision = 1, previous, rollout, fleetRecord: fleet } = config;
     this.#clock = clock;
     this.#dataDir = config.dataDir;
     this.path = path;
-    this.record = { declaration: { components, pages, ...(backup && { backup }) }, revision, previous, rollout, fleet };
+    const declaration = { components, pages, ...(backup && { backup }), ...(watch && { watch }) };
+    this.record = { declaration, revision, previous, rollout, fleet };
     this.#withdrawn = withdrawnIn(config);
     this.#sourcePath = config.source?.path;
     this.#storedShares = sharesIn(this.record);
@@ -134,13 +135,14 @@ export class Specification implements RolloutJournal {
     const { declaration, revision, previous, rollout, fleet } = record;
     // A rolling restart declares nothing, so an edit of the file before it still counts at the next start.
     const path = sharesIn(record) === this.#storedShares ? undefined : this.#sourcePath;
-    const { components, pages, backup } = declaration;
+    const { components, pages, backup, watch } = declaration;
     const withdrawn = withdrawnAfter(this.#withdrawn, this.declaration.components, record);
     updateConfigFile(this.path, {
       withdrawn,
       components,
       pages,
       backup,
+      watch,
       revision,
       ...(previous && { previous }),
       ...(rollout && { rollout }),

@@ -6,10 +6,10 @@ import { componentCalled } from '@reknit/services';
 import { orElse } from '../../common/files.js';
 import { warnings } from '../../common/progress.js';
 import { findCluster } from '../deployment/find-cluster.js';
-import { readAgentConfig } from '../layout/agent-config.js';
+import { readConfigWithFound } from '../layout/agent-config.js';
 
 const configAt = (endpoints: string | undefined): Partial<AgentConfig> =>
-  orElse(() => readAgentConfig(findCluster(endpoints).dataDir!), undefined) ?? {};
+  orElse(() => readConfigWithFound(findCluster(endpoints).dataDir!), undefined) ?? {};
 
 /** Replaces what systemd or Docker calls a service by the name of its component. Other names stay as they are. */
 export async function componentsCalled(endpoints: string | undefined, names: readonly string[]): Promise<readonly string[]> {
@@ -21,9 +21,9 @@ export async function componentsCalled(endpoints: string | undefined, names: rea
 /** An answer that rests on an unread journal must say so. The agent runs as this user, and so lacks the same. */
 export async function warnOfLacks(endpoints: string | undefined): Promise<void> {
   if (process.geteuid?.() === 0) return;
-  const { components = [], discovery } = configAt(endpoints);
+  const { components = [], watch } = configAt(endpoints);
   const owners = Object.values(createOwners()).filter(
-    ({ kind }) => discovery !== undefined || components.some((each) => each[kind] !== undefined),
+    ({ kind }) => watch !== undefined || components.some((each) => each[kind] !== undefined),
   );
   for (const { text } of (await Promise.all(owners.map((owner) => owner.lacks()))).flat()) warnings.publish(`reknit: ${text}`);
   for (const owner of owners) owner.close();

@@ -1,7 +1,7 @@
 // The agent that an operation is about: that of a data directory here, or that of another host of the fleet.
 import type { AgentConnection, Declared } from '@reknit/host/agent';
 import { type ClusterChoice, type FoundCluster, findCluster } from '../deployment/find-cluster.js';
-import { readAgentConfig } from '../layout/agent-config.js';
+import { readConfigWithFound } from '../layout/agent-config.js';
 import { findAgent } from './agent-launcher.js';
 
 /** Who sends a command to another host. */
@@ -33,7 +33,7 @@ export const remoteOf = (choice: ClusterChoice): RemoteHost | undefined =>
 export const siteOf = (choice: ClusterChoice): Site | undefined => remoteOf(choice) ?? findCluster(choice).dataDir;
 
 export const declaredAt = (site: Site | undefined): Declared | undefined =>
-  typeof site === 'string' ? readAgentConfig(site) : site?.declared;
+  typeof site === 'string' ? readConfigWithFound(site) : site?.declared;
 
 /** Whether it names a component there, and not an instance or a member. */
 export function isComponentAt(site: Site | undefined, target: string): boolean {

@@ -70,7 +70,7 @@ export async function readDeployedFile(
   const settings = await readSettings(file, 'nothing was changed');
   const read = settings.file;
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
-  if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && read.backup === undefined)
+  if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && (read.backup ?? read.watch) === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
   const deployment = deploymentIn(namedDirectory(data) ?? directoryRunning(file, read.data));
   const added = layoutToAdd(read, deployment);
@@ -102,7 +102,12 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
   const { read, deployment, host } = await readDeployedFile(file, options);
   if (host !== undefined && options.dryRun !== true) refuseDuringTakeover(deployment.dataDir);
   if (host === undefined && options.fleet) throw invalidError(say('command.no-fleet'), 'leave --fleet out');
-  if (host === undefined && read.components.length === 0 && read.cluster === undefined && !hasCluster(deployment.layout))
+  if (
+    host === undefined &&
+    read.components.length === 0 &&
+    (read.cluster ?? read.watch) === undefined &&
+    !hasCluster(deployment.layout)
+  )
     throw invalidError(`${file} declares nothing for this host`, 'to stop everything here, use  reknit down');
   if (host !== undefined && !options.fleet) await requireStayingPrimaries(deployment, read.components);
   await requireStayingFiles(deployment, read.components);
@@ -113,10 +118,10 @@ export async function applyFile(file: string, options: ChangeOptions): Promise<C
 }
 
 export async function applyReadFile(read: NamedFile, deployment: Deployment, options: ChangeOptions): Promise<ChangeResult> {
-  const { fleet, cluster, pages = [], backup } = read;
+  const { fleet, cluster, pages = [], backup, watch } = read;
   const hosts = hostsFor(deployment, options);
   const shares = (options.fleet ? Object.keys(fleet!.hosts) : [hosts.own]).map(
-    (host): Share => ({ host, components: componentsOn(fleet && hostIn(fleet, cluster, host), read), pages, backup }),
+    (host): Share => ({ host, components: componentsOn(fleet && hostIn(fleet, cluster, host), read), pages, backup, watch }),
   );
   const changeStore = fleet?.store && (await prepareStoreChange(deployment, withStore(hosts.layout, fleet.store)));
   if (changeStore && options.fleet)

@@ -53,9 +53,9 @@ function askController(dataDir: string, request: FleetRequest): Promise<Answer> 
 
 async function askOwnAgent({ dataDir, config }: Deployment, request: FleetRequest): Promise<Answer> {
   const host = config.gossip?.host ?? '';
-  const { components = [], pages = [], backup } = request.kind === 'apply' ? (request.shares[0] as Share) : config;
+  const { components = [], pages = [], backup, watch } = request.kind === 'apply' ? (request.shares[0] as Share) : config;
   const readsLinks = request.kind === 'apply' && request.readsLinks;
-  const declaration = { components: readsLinks ? withReleases(components) : components, pages, backup };
+  const declaration = { components: readsLinks ? withReleases(components) : components, pages, backup, watch };
   const { answer: status } = await queryAgent(dataDir, (agent) => agent.status().catch(() => undefined));
   const answer =
     request.kind === 'read'

@@ -10,7 +10,14 @@ export const ROOT_WATCH_DIRECTORY = '/var/lib/reknit-watch';
 export const watchDirectory = (): string =>
   process.geteuid?.() === 0 ? ROOT_WATCH_DIRECTORY : join(dirname(statePath()), 'watch');
 
-export const isWatch = (dataDir: string): boolean => orElse(() => readAgentConfig(dataDir)?.discovery, undefined) !== undefined;
+/** Whether `reknit watch` has started it, and not a file. */
+export const isWatch = (dataDir: string): boolean => orElse(() => readAgentConfig(dataDir)?.isOfWatch, undefined) === true;
+
+/** Returns the data directory of a running deployment whose file has `watch:`. */
+export const watchingDeployment = (): string | undefined =>
+  readStarts()
+    .map(({ dataDir }) => dataDir)
+    .find((each) => hasLivingAgent(each) && !isWatch(each) && orElse(() => readAgentConfig(each)?.watch, undefined));
 
 /** Returns the data directory of this user's watch. */
 export const runningWatch = (): string | undefined =>

@@ -9,12 +9,14 @@ import { subjectsOf } from '@reknit/config';
 import {
   type AgentConfig,
   agentConfigPath,
+  declaredAndFound,
   inheritedFrom,
   initialCluster,
   placesOf,
   type RememberedNames,
   recordInheritingPrograms,
   rememberNames,
+  withWatchSection,
   writeConfigFile,
 } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
@@ -40,7 +42,7 @@ import { withStartReleases } from './restored-releases.js';
 import { areSameComponents } from './same-components.js';
 import { configuredStorageFlags } from './storage-flags.js';
 
-/** A watch has no probe and repairs nothing, and owners report exits at once. So it looks seldom, which saves half of its CPU time. */
+/** Owners report exits at once, and declared probes have their own pace. So a watch looks seldom, which saves half of its CPU time. */
 const WATCH_EVERY_MS = 2000;
 
 export interface AgentSettings {
@@ -48,7 +50,9 @@ export interface AgentSettings {
   readonly soakMs?: number | undefined;
   /** The components that the agent supervises beside the nodes. */
   readonly components?: readonly ProcessComponent[];
-  readonly discovery?: AgentConfig['discovery'];
+  readonly watch?: AgentConfig['watch'];
+  /** The command is `reknit watch`. */
+  readonly isOfWatch?: boolean;
   readonly instanceNames?: RememberedNames | undefined;
   readonly pages?: AgentConfig['pages'];
   readonly source?: AgentConfig['source'];
@@ -116,30 +120,35 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
 /** The same declaration keeps its revision and its rollout. For another one the agent restarts the instances that run the old one. */
 function revisionAfter(last: AgentConfig | undefined, next: AgentConfig): Pick<AgentConfig, 'revision' | 'previous' | 'rollout'> {
   if (last === undefined) return { revision: 1 };
-  const { revision = 1, components = [], pages = [], backup, previous, rollout } = last;
+  const { revision = 1, components = [], pages = [], backup, watch, previous, rollout } = last;
   const inherited = inheritedFrom(rollout, next.components ?? [], { subjectsOf });
   // No controller could finish the rollout of a fleet on a host that takes no commands.
   const isOrphaned = rollout?.isOfFleet === true && next.gossip?.remoteCommands !== true;
   // A failure is forgotten at a new start, unless the agent still has to undrain an instance.
   const isKept = rollout !== undefined && !isOrphaned && (rollout.phase !== 'failed' || inherited.drained !== undefined);
-  if (areSameComponents(components, next.components ?? []) && isDeepStrictEqual([pages, backup], [next.pages ?? [], next.backup]))
+  const hasSameSections =
+    JSON.stringify(watch) === JSON.stringify(next.watch) && isDeepStrictEqual([pages, backup], [next.pages ?? [], next.backup]);
+  if (hasSameSections && areSameComponents(components, next.components ?? []))
     return { revision, ...(previous && { previous }), ...(isKept && { rollout }) };
   return {
     revision: revision + 1,
-    previous: { revision, components, pages, ...(backup && { backup }) },
+    previous: { revision, components, pages, ...(backup && { backup }), ...(watch && { watch }) },
     rollout: { revision: revision + 1, by: 'reknit up', phase: 'applying', onFailure: 'stop', changes: [], ...inherited },
   };
 }
 
 export function agentConfigOf(dataDir: string, layout: Layout, settings: AgentSettings): AgentConfig {
-  const { soakMs, components = [], pages, host, tls, backup, metricsPort } = settings;
+  const { soakMs, components = [], pages, host, tls, backup, watch, isOfWatch, metricsPort } = settings;
+  const onlyWatches = watch !== undefined && layout.nodes.length === 0 && components.every(({ policy }) => policy.isOwned);
   const root = resolve(dataDir);
   const store = etcdIn(layout);
   return {
     dataDir: root,
     nodes: nodesOn(host, layout).map((node) => specOf(root, layout, node, settings)),
     ...(components.length === 0 ? {} : { components }),
-    ...(settings.discovery && { discovery: settings.discovery, probeEveryMs: WATCH_EVERY_MS }),
+    ...(watch && { watch }),
+    ...(isOfWatch && { isOfWatch }),
+    ...(onlyWatches && { probeEveryMs: WATCH_EVERY_MS }),
     secretFile: host?.secretFile ?? secretPath(root),
     ...(host === undefined ? {} : { gossip: host.gossip, observer: `agent of ${host.gossip.host}` }),
     clientEndpoints: everyClientUrl(host, layout),
@@ -168,7 +177,13 @@ export const configuredSecret = (dataDir: string): string | undefined => readAge
 
 /** The file is written atomically, by `writeAgentConfig` or by the agent. */
 export const readAgentConfig = (dataDir: string): AgentConfig | undefined =>
-  readJson(v.looseObject({}), () => readFileSync(agentConfigPath(dataDir), 'utf8')) as AgentConfig | undefined;
+  withWatchSection(readJson(v.looseObject({}), () => readFileSync(agentConfigPath(dataDir), 'utf8'))) as AgentConfig | undefined;
+
+/** For commands that take the name of a component: its `components` include those that the watch has found. */
+export function readConfigWithFound(dataDir: string): AgentConfig | undefined {
+  const config = readAgentConfig(dataDir);
+  return config?.watch === undefined ? config : { ...config, components: declaredAndFound(dataDir, config) };
+}
 
 /** Returns the existing etcd, if there is one. By default the token keeps this cluster's records apart from those of others. */
 export function etcdIn({ store, storeAccess, mayFoundStore, token }: Layout): AgentConfig['store'] {

@@ -9,7 +9,7 @@ import { componentsOn } from '../layout/fleet-host.js';
 import type { UpPlan } from './plan-up.js';
 import { type StartComponents, withoutWithdrawn } from './withdrawn-components.js';
 
-type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'source' | 'instanceNames'> & StartComponents;
+type StartDeclaration = Pick<AgentSettings, 'pages' | 'backup' | 'watch' | 'source' | 'instanceNames'> & StartComponents;
 
 /** Returns what the host ran last if the file has not changed since before the fleet's revision, and otherwise what the file says. */
 export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): StartDeclaration {
@@ -19,16 +19,22 @@ export function startDeclaration(file: string, read: ReknitFile, plan: UpPlan): 
   // A machine that grows gets the file with its components last.
   const outlived = isLedByMachine(stage) || stage === 'copying' ? digestOfSource(path) : last?.source?.outlived;
   const isKept = last !== undefined && outlived !== undefined && outlived === digestOfSource(path);
-  const { components = [], pages, backup } = isKept ? last : { ...read, ...plan };
-  return { components, backup, ...(pages && { pages }), ...(plan.host && { source: { path, ...(isKept && { outlived }) } }) };
+  const { components = [], pages, backup, watch } = isKept ? last : { ...read, ...plan };
+  return {
+    components,
+    backup,
+    watch,
+    ...(pages && { pages }),
+    ...(plan.host && { source: { path, ...(isKept && { outlived }) } }),
+  };
 }
 
 /** Returns what the host ran last, whatever its file says. */
 export function deployedDeclaration(dataDir: string): StartDeclaration | undefined {
   const last = readAgentConfig(dataDir);
   if (last === undefined) return undefined;
-  const { components = [], pages, backup, source, withdrawn } = last;
-  return { components, backup, withdrawn, ...(pages && { pages }), ...(source && { source }) };
+  const { components = [], pages, backup, watch, source, withdrawn } = last;
+  return { components, backup, watch, withdrawn, ...(pages && { pages }), ...(source && { source }) };
 }
 
 /** As `startDeclaration`, with the names that the fleet has recorded for its instances, and without what was withdrawn. @throws OperationError */

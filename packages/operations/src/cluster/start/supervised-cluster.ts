@@ -200,7 +200,7 @@ export class SupervisedCluster {
     const cluster = new SupervisedCluster({ ...settings, dataDir, layout, obstacles }, runtime, watcher);
     const how = await cluster.#launcher.begin(settings.keptBy);
     // A watch is about the machine, and not about the folder in which it was started.
-    const folder = settings.discovery && dataDir;
+    const folder = settings.isOfWatch === true ? dataDir : undefined;
     if (settings.remember !== false) rememberUp({ dataDir, endpoints: cluster.endpoints }, settings.file, folder);
     return { cluster, agent: how, wasRunning };
   }
@@ -220,7 +220,7 @@ export class SupervisedCluster {
     const ignore = (): void => undefined;
     const watcher = { onEvent: ignore, onNote: tell, onStoppedElsewhere: ignore, onFailed: ignore };
     if (needsAgent) {
-      if (config.discovery === undefined) tell(`stopping everything in ${dataDir} gracefully`);
+      if (config.isOfWatch !== true) tell(`stopping everything in ${dataDir} gracefully`);
       await new SupervisedCluster({ dataDir, layout, components: config.components ?? [] }, runtime, watcher).stop(by, options);
     } else markStopping(dataDir);
     const left = leftInstances(dataDir, runtime);

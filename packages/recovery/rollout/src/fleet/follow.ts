@@ -1,6 +1,6 @@
 // Computes a host's own record from the fleet's. The host keeps all steps, so that `status` shows them everywhere, but only its share
 // of the declaration.
-import type { Declaration, Share } from '../components.js';
+import { bare, type Declaration, type Share } from '../components.js';
 import type { Input, RolloutView } from '../contract.js';
 import { isSame } from '../difference.js';
 import { plan } from '../plan.js';
@@ -19,12 +19,6 @@ type Follow = Extract<Input, { readonly kind: 'follow' }>;
 
 export const shareOf = (declaration: Declaration | undefined, host: string): Share | undefined =>
   declaration?.shares?.find((each) => each.host === host);
-
-export const bare = ({ components, pages, backup }: Declaration): Declaration => ({
-  components,
-  pages,
-  ...(backup && { backup }),
-});
 
 /** Returns undefined if the host has taken this share before. A change of that host alone then stays. */
 export function declarationFor(own: RolloutRecord, host: string, share: Share | undefined): Declaration | undefined {

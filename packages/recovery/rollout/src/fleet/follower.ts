@@ -5,13 +5,13 @@ import { say } from '@reknit/base/codes';
 import type { EngineStatus } from '@reknit/health';
 import { RequestRefused } from '@reknit/model';
 import type { Clock } from '@reknit/runtime';
-import type { Declaration, RolloutDriver } from '../components.js';
+import { bare, type Declaration, type RolloutDriver } from '../components.js';
 import type { ApplyRequest, Progress } from '../contract.js';
 import type { RolloutExecutor } from '../executor.js';
 import { compareStamps, drainedSubjects, isUnderWay, NO_STAMP, type RolloutRecord, verifiedOf } from '../record.js';
 import { pinned } from '../releases.js';
 import { restraintOn } from '../restraint.js';
-import { bare, declarationFor, hasFollowed, shareOf } from './follow.js';
+import { declarationFor, hasFollowed, shareOf } from './follow.js';
 import type { HostAnswers, HostOrder, HostSurvey } from './protocol.js';
 
 type Order<Kind> = Extract<HostOrder, { readonly kind: Kind }>;

@@ -2,7 +2,7 @@
 // a host. The name of an instance is unique in a fleet.
 import { assert } from '@reknit/base';
 import type { SubjectStatus } from '@reknit/health';
-import type { Component, ComponentRules, Declaration, InstanceDrift, Share } from '../components.js';
+import { bare, type Component, type ComponentRules, type Declaration, type InstanceDrift, type Share } from '../components.js';
 import type { Effect, Input, Response, RolloutView } from '../contract.js';
 import { RolloutMachine } from '../machine.js';
 import { type Change, numberOf, type RolloutRecord } from '../record.js';
@@ -19,8 +19,8 @@ export function wholeOf(shares: readonly Share[]): Declaration {
     const instances = Math.max(known.instances, each.instances, numbers.length);
     components.set(each.name, { ...known, instances, ...(numbers.length > 0 && { numbers }) });
   }
-  const { pages = [], backup } = shares.find(({ isPartial }) => isPartial !== true) ?? {};
-  return { components: [...components.values()], pages, ...(backup && { backup }), shares };
+  const complete = shares.find(({ isPartial }) => isPartial !== true);
+  return { ...bare({ pages: [], ...complete, components: [...components.values()] }), shares };
 }
 
 const numbersOf = ({ replication }: Component, own: number): readonly number[] =>
