@@ -100,6 +100,7 @@ export const CAUSE_TEXTS = {
   'cause.permission-denied.port': 'it has no permission to listen on its port',
   'cause.permission-denied.privilege': 'its user in the database lacks a privilege',
   'cause.pool-exhausted': 'its pool of connections or workers is exhausted',
+  'cause.pool-exhausted.clients': 'it holds {count} connections and turns new ones away, probably at its limit',
   'cause.pool-exhausted.leak': 'its pool of connections to {database} is exhausted, probably by a leak',
   'cause.pool-exhausted.workers': 'it has reached its connection limit, worker_connections',
   'cause.port-in-use': 'port {port} is in use by {holder}',

@@ -8,6 +8,7 @@ import {
   type CauseFacts,
   type ErrorBlock,
   errorBlocksIn,
+  isSilent,
   isWaiting,
   type LoggedError,
   looksLikeCrash,
@@ -80,10 +81,11 @@ export class FactCollection {
   /** It settles at once which process is meant, because the next one may be about to start. */
   constructor(examined: Examined, request: ExaminationRequest) {
     const { view, recorder, stamp } = examined;
-    const { exit, onset, startError } = request;
+    const { exit, onset, startError, unserved } = request;
     const living = view.pids();
     const probe = recorder.checkProbes(view, living.length > 0);
     recorder.noteProgress(living);
+    if (unserved !== undefined) recorder.noteUnserved();
     this.#of = examined;
     this.#request = request;
     this.run = exit !== undefined && living.length > 0 ? (recorder.previous ?? recorder.run) : recorder.run;
@@ -102,11 +104,12 @@ export class FactCollection {
       isDatabase: view.managed.component.replication !== undefined,
       about: request.about,
       caller: request.caller,
+      unserved,
       excessiveBytes: request.excessiveBytes,
       onset,
       clockOffsetMs: request.clockOffsetMs,
       startedAt: this.run.startedAt,
-      wellUntil: this.#state() === 'well' ? this.run.well?.to : recorder.wellUntil,
+      wellUntil: this.#state() === 'well' ? this.run.well?.to : unserved ? onset : recorder.wellUntil,
       earlier: recorder.standing === 'none' ? undefined : recorder.standing,
       failedAtStart: !hasServed(this.run) && !(exit?.code === 0 && view.owned?.hasRunUnseen === true),
       history: recorder.historyUntilNow(this.#pids, this.#probe),
@@ -253,12 +256,8 @@ export class FactCollection {
     const [leader] = this.#pids;
     if (leader === undefined) return;
     if (!mayInspect(leader)) this.unavailable.push("its open files and connections: the agent's user may not inspect it");
-    const { since, history, probe, caller } = this.#facts;
-    const process = await collectProcess(
-      this.#pids,
-      descriptors,
-      probe?.outcome === 'silent' || caller === 'waits' ? 'silent' : 'answered',
-    );
+    const { since, history } = this.#facts;
+    const process = await collectProcess(this.#pids, descriptors, isSilent(this.#facts) ? 'silent' : 'answered');
     const memoryKills = memoryKillsOf(this.#pids, this.#facts.at - since);
     const usualWaits = this.#usual()?.waits;
     this.#add({
@@ -279,7 +278,8 @@ export class FactCollection {
   }
 
   #usual(): ReturnType<Recorder['habits']['usualBefore']> {
-    return this.#of.recorder.habits.usualBefore(this.run.well?.to ?? this.run.startedAt);
+    const { unserved, wellUntil } = this.#facts;
+    return this.#of.recorder.habits.usualBefore((unserved && wellUntil) ?? this.run.well?.to ?? this.run.startedAt);
   }
 
   async #collectFiles(mounts: readonly Mount[]): Promise<void> {
@@ -328,7 +328,8 @@ export class FactCollection {
     const changes = isJob ? recorder.changes.ofJob(deploys) : recorder.changes.ofService(deploys, recorder.edits);
     const pauses = view.managed.instance.detect.flatMap((spec) => (spec.kind === 'probe' ? spec.everyMs : []));
     const goodStarts = recorder.changes.goodStartsUntil(this.run.startedAt);
-    const failedAt = this.#probe === undefined ? at : this.#probe.answer.outcome === 'good' ? 0 : this.#probe.askedAt;
+    const probe = this.#facts.unserved === undefined ? this.#probe : undefined;
+    const failedAt = probe === undefined ? at : probe.answer.outcome === 'good' ? 0 : probe.askedAt;
     this.#add({ timeline: { now: at, changes, wellUntil, probeEveryMs: Math.max(0, ...pauses), failedAt, goodStarts } });
   }
 

@@ -112,7 +112,7 @@ export class Habits {
   #note(behaviour: Behaviour): void {
     this.notePeers(behaviour.connections);
     this.polls.noteSurvey(this.#leader, { at: behaviour.at, outgoing: this.#outgoing, networkPid: this.network?.pid });
-    this.#behaviours = [...this.#behaviours.slice(-3), behaviour];
+    this.#behaviours = [...this.#behaviours.slice(-7), behaviour];
   }
 
   notePeers(addresses: readonly string[]): void {

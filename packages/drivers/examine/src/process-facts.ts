@@ -29,6 +29,7 @@ function stateOf(thread: string): string {
 const ENDED: readonly string[] = ['', 'Z', 'X'];
 const BY_STATE: Readonly<Record<string, ThreadWait>> = { R: 'running', T: 'stopped', t: 'stopped', D: 'disk' };
 const BY_CHANNEL: readonly (readonly [RegExp, ThreadWait])[] = [
+  [/freezer|refrigerator/, 'stopped'],
   [/poll|select|accept|sigsuspend|sigtimedwait/, 'events'],
   [/nanosleep/, 'timer'],
   [/pipe|fifo|wait_for_partner/, 'pipe'],

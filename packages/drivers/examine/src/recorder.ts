@@ -146,6 +146,12 @@ export class Recorder {
     };
   }
 
+  /** It fails its clients, so what it does now is no habit. The surveys of a new process go on, because they find its sockets. */
+  noteUnserved(): void {
+    const now = this.#stamp();
+    if (now - this.run.startedAt > SURVEY_EVERY_MS_MAX) this.#surveyAt = Math.max(this.#surveyAt, now + 3 * SAMPLE_EVERY_MS);
+  }
+
   /** The agent is about to stop or kill its process. */
   noteEnding(view: SubjectView): void {
     if (this.run.isEndedByAgent) return;

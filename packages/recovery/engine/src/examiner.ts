@@ -1,9 +1,10 @@
 // Asks the driver for the root cause of each failing subject, and keeps the newest answer. It works beside the supervisors, so a
 // start or a failover never waits for it. A subject is examined from its first failed probes on, which is well before its verdict.
+// One that only fails its clients is examined too, but no repair hears what is found.
 import { type Millis, messageOf } from '@reknit/base';
 import { explainsLess, isSpecific, joinFacts, withEarlier } from '@reknit/diagnosis';
 import type { Question } from '@reknit/diagnosis/causes';
-import type { BaseFact, Chain, Complaint, Examination, ExaminationRequest, RootCause } from '@reknit/model';
+import type { BaseFact, Chain, ClientsFailed, Complaint, Examination, ExaminationRequest, RootCause } from '@reknit/model';
 import { isFailingProbe, sameProcess } from '@reknit/model';
 import { chainAfter, type Findings, hasTriedRestart, isOutside, type OutsideCause } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
@@ -32,6 +33,8 @@ const REPEATS_MAX = 5;
 /** One failure of a subject, from its first sign until the subject is well and has no incident. */
 interface Failure {
   readonly since: number;
+  /** Only its clients show it. It gives way to a new failure as soon as anything else does. */
+  readonly isOfClients: boolean;
   askedAt: number;
   /** These count the examinations, which overlap when exits follow each other quickly. */
   asked: number;
@@ -87,7 +90,7 @@ export class Examiner implements Examinations {
   }
 
   #followInTurn(supervisor: Supervisor): void {
-    if (!this.#hasFailingProcess(supervisor)) return this.follow(supervisor);
+    if (!this.#hasFailingProcess(supervisor) && this.#onlyClients(supervisor) === undefined) return this.follow(supervisor);
     if (this.#awaitingTurn.has(supervisor)) return;
     this.#awaitingTurn.add(supervisor);
     this.#host.pace(supervisor.subject, () => {
@@ -98,8 +101,9 @@ export class Examiner implements Examinations {
 
   /** A new incident is examined at once, and a lasting failure again and again. */
   follow(supervisor: Supervisor): void {
-    const failure = this.#failures.get(supervisor);
-    if (!this.#hasFailingProcess(supervisor)) {
+    const isOfClients = this.#onlyClients(supervisor) !== undefined;
+    const failure = this.#sameFailure(supervisor, isOfClients);
+    if (!isOfClients && !this.#hasFailingProcess(supervisor)) {
       const isOver = (supervisor.incident ?? supervisor.handedOver ?? supervisor.refusal) === undefined;
       if (isOver && supervisor.state.kind !== 'halted') this.#failures.delete(supervisor);
       else if (supervisor.state.kind === 'living') this.recheck(supervisor);
@@ -138,14 +142,20 @@ export class Examiner implements Examinations {
     const { subject, state } = supervisor;
     const now = this.#host.stamp();
     const incident = supervisor.incident ?? supervisor.handedOver;
-    const known = this.#failures.get(supervisor);
-    const since = known?.since ?? (state.kind === 'starting' ? state.since : now);
+    const clients = (end.exit ?? end.startError) === undefined ? this.#onlyClients(supervisor) : undefined;
+    const known = this.#sameFailure(supervisor, clients !== undefined);
+    const since = known?.since ?? clients?.since ?? (state.kind === 'starting' ? state.since : now);
     const complaint = this.#onlyComplaint(subject);
     const onset = Math.min(since, incident?.moments.onset ?? since, now - (complaint?.agoMs ?? 0));
-    const answer = this.#ask(subject, { ...end, onset, ...(complaint && { caller: 'fails' }) });
+    const answer = this.#ask(subject, {
+      ...end,
+      onset,
+      ...(complaint && { caller: 'fails' }),
+      ...(clients && { unserved: mannerOf(clients) }),
+    });
     if (answer === undefined) return;
     const topic = { name: topicOf(supervisor, end), first: (known?.asked ?? 0) + 1 };
-    const failure = known ?? { since, askedAt: now, asked: 0, answered: 0, topic };
+    const failure = known ?? { since, isOfClients: clients !== undefined, askedAt: now, asked: 0, answered: 0, topic };
     const number = ++failure.asked;
     failure.askedAt = now;
     if (failure.topic.name !== topic.name) failure.topic = topic;
@@ -221,7 +231,7 @@ export class Examiner implements Examinations {
 
   /** For an operator who asks. A subject without a process has only the examination of its last end. */
   async onDemand(supervisor: Supervisor): Promise<Examination | undefined> {
-    if (this.#hasFailingProcess(supervisor)) await this.examine(supervisor, {});
+    if (this.#hasFailingProcess(supervisor) || this.#onlyClients(supervisor) !== undefined) await this.examine(supervisor, {});
     else if (supervisor.state.kind === 'living') return await this.#examineServing(supervisor.subject);
     const { latest, traced } = this.#failures.get(supervisor) ?? {};
     const facts = this.factsOf(supervisor.subject);
@@ -256,15 +266,16 @@ export class Examiner implements Examinations {
 
   causeOf(subject: string): RootCause | undefined {
     const { incident, handedOver } = this.#host.supervisors.get(subject) ?? {};
-    return (this.#failureOf(subject)?.latest ?? incident ?? handedOver)?.rootCause;
+    return (this.#failureToRepair(subject)?.latest ?? incident ?? handedOver)?.rootCause;
   }
 
   explanationOf(subject: string): RootCause | undefined {
-    return this.#failureOf(subject)?.traced?.cause ?? this.causeOf(subject);
+    const { traced, latest } = this.#failureOf(subject) ?? {};
+    return traced?.cause ?? latest?.rootCause ?? this.causeOf(subject);
   }
 
   awaited(subject: string): ReturnType<Examinations['awaited']> {
-    const failure = this.#failureOf(subject);
+    const failure = this.#failureToRepair(subject);
     if (failure === undefined || failure.answered >= failure.topic.first) return undefined;
     return failure.answered === 0 ? 'first' : 'newer';
   }
@@ -275,12 +286,12 @@ export class Examiner implements Examinations {
   }
 
   outsideCause(subject: string, process: ProcessIdentity | undefined): OutsideCause | undefined {
-    const outside = this.#failureOf(subject)?.outside;
+    const outside = this.#failureToRepair(subject)?.outside;
     return sameProcess(outside?.process, process) ? outside : undefined;
   }
 
   findings(subject: string, process: ProcessIdentity | undefined): Findings | undefined {
-    const failure = this.#failureOf(subject);
+    const failure = this.#failureToRepair(subject);
     if (failure?.latest === undefined) return undefined;
     // What lies behind it also holds for a new process that has not been examined yet.
     if (process !== undefined && !sameProcess(failure.process, process)) return failure.chain && { chain: failure.chain };
@@ -300,6 +311,24 @@ export class Examiner implements Examinations {
   #failureOf(subject: string): Failure | undefined {
     const supervisor = this.#host.supervisors.get(subject);
     return supervisor && this.#failures.get(supervisor);
+  }
+
+  #failureToRepair(subject: string): Failure | undefined {
+    const failure = this.#failureOf(subject);
+    return failure?.isOfClients ? undefined : failure;
+  }
+
+  /** Forgets a failure of the other kind, so that the onset and the findings of a repair owe nothing to clients. */
+  #sameFailure(supervisor: Supervisor, isOfClients: boolean): Failure | undefined {
+    if (this.#failures.get(supervisor)?.isOfClients !== isOfClients) this.#failures.delete(supervisor);
+    return this.#failures.get(supervisor);
+  }
+
+  /** Returns the failure of its clients, unless anything else is wrong with it. */
+  #onlyClients(supervisor: Supervisor): ClientsFailed | undefined {
+    if ((supervisor.incident ?? supervisor.handedOver) !== undefined) return undefined;
+    const failure = this.#host.clients.failureOf(supervisor);
+    return failure && !this.#hasFailingProcess(supervisor) ? failure : undefined;
   }
 
   #hasFailingProcess({ subject, state }: Supervisor): boolean {
@@ -366,6 +395,9 @@ function askDriver(host: HostContext, subject: string, request: ExaminationReque
     return Promise.reject(error);
   }
 }
+
+const mannerOf = ({ manner, source }: ClientsFailed): ExaminationRequest['unserved'] =>
+  manner ?? (source === 'output' ? 'wait' : 'error');
 
 type End = Pick<ExaminationRequest, 'exit' | 'startError'>;
 

@@ -29,13 +29,13 @@ export { type BaseFact, shiftedFacts } from './base-facts.js';
 export type { Chain, Complaint, LastProgram } from './chain.js';
 export { isFilePath, PROMPT_MS, type RecentChange, receivedAt, SETTLING_MS, SUSPECTED_MS, type Timeline } from './changes.js';
 export { type Answer, type Check, FULL_VERIFICATION } from './check.js';
-export {
-  CLIENT_SOURCES,
-  type ClientEvidence,
-  type ClientSource,
-  type ClientsFailed,
-  type ClientsServed,
-  type Treatment,
+export type {
+  ClientEvidence,
+  ClientSource,
+  ClientsFailed,
+  ClientsServed,
+  FailedClients,
+  Treatment,
 } from './client-evidence.js';
 export type { Cause, Diagnosis, Finding, Hypothesis, Missing, Source } from './diagnosis.js';
 export type {

@@ -115,6 +115,8 @@ export interface ExaminationRequest {
   readonly excessiveBytes?: number | undefined;
   /** It is examined for a caller that gets errors, or that waits. It may itself be well. */
   readonly caller?: 'fails' | 'waits' | undefined;
+  /** Only its clients show that it fails, and this is what they meet. Its probes may have passed all along. */
+  readonly unserved?: 'wait' | 'turned-away' | 'error' | undefined;
   /** It is well after a restart, and the question is whether the cause of its failure is gone too. */
   readonly isAfterRestart?: true | undefined;
   /** The cause of its last incident, which may still hold. */

@@ -109,6 +109,7 @@ export const CAUSES = {
   'cause.permission-denied.port': '没有权限监听其端口',
   'cause.permission-denied.privilege': '它在数据库中的用户缺少一项权限',
   'cause.pool-exhausted': '连接池或工作线程池耗尽',
+  'cause.pool-exhausted.clients': '它持有 {count} 个连接并拒绝新的连接，很可能已达到上限',
   'cause.pool-exhausted.leak': '到 {database} 的连接池耗尽，可能有泄漏',
   'cause.pool-exhausted.workers': '已达连接数上限 worker_connections',
   'cause.port-in-use': '端口 {port} 被 {holder} 占用',

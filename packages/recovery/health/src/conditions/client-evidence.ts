@@ -18,13 +18,15 @@ export interface ClientsMoment {
   readonly now: number;
   /** Since when the present process has been ready. */
   readonly readySince: number;
+  /** When its own checks last passed again after a failure. Checks that have noticed a failure also vouch for its end. */
+  readonly recoveredAt?: number | undefined;
 }
 
 /** Returns the failures that stand after this evidence, at most one of each source. */
 export function standingFailures(
   before: readonly ClientsFailed[],
   evidence: readonly ClientEvidence[],
-  { now, readySince }: ClientsMoment,
+  { now, readySince, recoveredAt = 0 }: ClientsMoment,
 ): readonly ClientsFailed[] {
   const seen = evidence.filter((each) => each.treatment !== 'serves');
   const served = evidence.filter((each) => each.treatment === 'serves');
@@ -34,15 +36,16 @@ export function standingFailures(
   });
   const unseen = before.filter(({ source }) => !seen.some((each) => each.source === source));
   const isForgotten = ({ at }: ClientsFailed): boolean =>
-    at < readySince ? now - readySince >= NEW_PROCESS_MS : now - at >= REMEMBERED_MS;
+    at <= recoveredAt || (at < readySince ? now - readySince >= NEW_PROCESS_MS : now - at >= REMEMBERED_MS);
   return [...continued, ...unseen].filter((failure) => !isForgotten(failure) && !served.some((each) => ends(each, failure)));
 }
 
-/** The sockets cannot tell an error from an answer, so they end only their own failure, or errors that have long ceased. */
-const ends = (served: ClientsServed, failure: ClientsFailed): boolean =>
-  served.source === failure.source
-    ? served.at > failure.at
-    : failure.source === 'errors' && served.at - failure.at > FAILURE_FRESH_MS;
+/** The sockets cannot tell an error from an answer, so of the other failures they end only errors that have long ceased. */
+function ends(served: ClientsServed, failure: ClientsFailed): boolean {
+  if (served.source === failure.source) return served.at > failure.at;
+  const isWitness = failure.source === 'errors' || (failure.source === 'sockets' && served.source === 'access-log');
+  return isWitness && served.at - failure.at > FAILURE_FRESH_MS;
+}
 
 /** A failure outweighs any success of another source. Of several, the worst counts, and then the earliest. */
 export function joinClientEvidence(

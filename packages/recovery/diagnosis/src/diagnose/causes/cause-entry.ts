@@ -82,9 +82,11 @@ export function isIncidental(error: LoggedError, facts: CauseFacts): boolean {
   return hasCeased || (isLone && isWarning(error));
 }
 
-/** Its probe, or the caller for which it is examined, gets no answer. */
-export const isSilent = ({ probe, state, caller }: CauseFacts): boolean =>
-  state !== 'exited' && (probe?.outcome === 'silent' || caller === 'waits');
+/** Its probe or its clients get no answer. */
+export const isSeenSilent = ({ probe, unserved }: CauseFacts): boolean => probe?.outcome === 'silent' || unserved === 'wait';
+/** The word of the caller for which it is examined counts too. */
+export const isSilent = (facts: CauseFacts): boolean =>
+  facts.state !== 'exited' && (isSeenSilent(facts) || facts.caller === 'waits');
 export const isNearLimit = (usage: UsedOfLimit | undefined): boolean => usage !== undefined && usage.used >= 0.9 * usage.limit;
 export const confirmedIf = (isConfirmed: boolean | undefined): Finding['support'] => (isConfirmed ? 'confirmed' : 'said');
 export const system = (fact: Wording): CauseEvidence => ({ source: 'system', ...said(fact) });

@@ -322,6 +322,8 @@ export interface CauseFacts {
   readonly hasNewSettings?: boolean;
   /** It is examined for a caller that gets errors, or that waits. */
   readonly caller?: 'fails' | 'waits' | undefined;
+  /** Only its clients show that it fails, and this is what they meet. */
+  readonly unserved?: 'wait' | 'turned-away' | 'error' | undefined;
   readonly onset?: number | undefined;
   /** Some collectors ran out of time, or failed. */
   readonly isPartial?: boolean;

@@ -21,7 +21,7 @@ export { wasKilled } from './catalogue/execution.js';
 export { CROWD_MIN, QUEUE_MIN } from './catalogue/host.js';
 export { certificateExpired, isSlowerThanUsual, stillHolds } from './catalogue/network.js';
 export { isFull, lacksInodes, staleLockFile } from './catalogue/storage.js';
-export { CURRENT_MS, describeSpan, isNearLimit, says } from './cause-entry.js';
+export { CURRENT_MS, describeSpan, isNearLimit, isSilent, says } from './cause-entry.js';
 export type * from './facts.js';
 export { CAUSES, findRootCause, presentable, presentableLine, withEarlierFacts } from './find-root-cause.js';
 export { readableBody } from './log/bodies.js';

@@ -5,6 +5,7 @@ import { type Millis, unreachable } from '@reknit/base';
 import { type Coded, withCodeOfOldText } from '@reknit/base/codes';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { BaseFact } from '../../base-facts.js';
+import type { FailedClients } from '../../client-evidence.js';
 import type { ExitStatus, PastExit } from '../../facts.js';
 import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../../incident.js';
 import type { KeptFiles } from '../../kept-files.js';
@@ -126,6 +127,7 @@ export type JournalEntry =
       readonly slowestStartMs?: Millis;
       readonly runs?: RunRecord | null;
       readonly files?: KeptFiles;
+      readonly clients?: FailedClients | null;
     }
   | { readonly kind: 'pause'; readonly at: number; readonly scope: string; readonly pause: PauseMark | null }
   | { readonly kind: 'mode'; readonly at: number; readonly scope: string; readonly mark: ModeMark | null }
@@ -225,6 +227,7 @@ export interface SubjectMemory {
   readonly runs?: RunRecord | undefined;
   /** What it has been seen to keep on this host. */
   readonly files?: KeptFiles | undefined;
+  readonly clients?: FailedClients | undefined;
   /** This is undefined if the subject cannot move, or if its host is not known yet. */
   readonly isHere: boolean | undefined;
   /** The other host on which it keeps files, in case the store loses that record. */
@@ -361,6 +364,7 @@ function condenseSubject(subject: string, known: SubjectMemory): JournalEntry[] 
   const entries: JournalEntry[] = [{ kind: 'budget', subject, budget, ...(slowestStartMs > 0 ? { slowestStartMs } : {}) }];
   if (known.runs !== undefined) entries.push({ kind: 'budget', subject, budget, runs: known.runs });
   if (known.files !== undefined) entries.push({ kind: 'budget', subject, budget, files: known.files });
+  if (known.clients !== undefined) entries.push({ kind: 'budget', subject, budget, clients: known.clients });
   if (isHere !== undefined) entries.push({ kind: 'placed', subject, isHere, filesOn: known.filesOn });
   if (exits.length > 0) entries.push({ kind: 'exits', subject, exits });
   if (mark !== undefined) entries.push({ kind: 'mark', at: 0, subject, mark });
@@ -392,6 +396,7 @@ export function withEntry(known: SubjectMemory, entry: SubjectEntry): SubjectMem
         slowestStartMs: entry.slowestStartMs ?? known.slowestStartMs,
         ...(entry.runs !== undefined && { runs: entry.runs ?? undefined }),
         ...(entry.files && { files: entry.files }),
+        ...(entry.clients !== undefined && { clients: entry.clients ?? undefined }),
       };
     case 'halt':
       return {

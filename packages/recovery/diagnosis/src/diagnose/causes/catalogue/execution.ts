@@ -1,6 +1,6 @@
 // Causes that show in how a process runs or has ended: signals, and what its threads do.
 import { type Message, say } from '@reknit/base/codes';
-import { blameProcess, type CauseEntry, isSilent, system } from '../cause-entry.js';
+import { blameProcess, type CauseEntry, isSeenSilent, isSilent, system } from '../cause-entry.js';
 import type { CauseFacts, ProcessFacts, ThreadWait } from '../facts.js';
 import { isAwaited } from '../waiting.js';
 import { cpuUserIn, pressureOn } from './host.js';
@@ -176,8 +176,7 @@ export const deadlock: CauseEntry = {
     // Threads also queue behind one that waits for another service, or that sleeps.
     if (facts.peers.some(({ address }) => isAwaited(address, facts)) || moreThanUsual(process, 'timer') > 1) return undefined;
     // The idle threads of a pool wait in the same way, so one that passes its probe must also hold a few requests.
-    if (facts.probe?.outcome !== 'silent' && Math.min(moreThanUsual(process, 'lock'), facts.clients?.unanswered ?? 0) < 3)
-      return undefined;
+    if (!isSeenSilent(facts) && Math.min(moreThanUsual(process, 'lock'), facts.clients?.unanswered ?? 0) < 3) return undefined;
     const isAlone = facts.peers.every(({ connections }) => connections === 0);
     if (moreThanUsual(process, 'lock') > 0)
       return {

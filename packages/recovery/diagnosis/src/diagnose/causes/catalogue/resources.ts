@@ -10,6 +10,7 @@ import {
   type Finding,
   isFatal,
   isNearLimit,
+  isSeenSilent,
   says,
   system,
 } from '../cause-entry.js';
@@ -213,10 +214,13 @@ export const poolExhausted: CauseEntry = {
     support: isFatal(error, facts) ? 'guessed' : 'said',
   }),
   fromState(facts) {
-    const { dependencies, errors, probe } = facts;
+    const { dependencies, errors, clients, unserved } = facts;
+    const held = (clients?.connections ?? 0) + (clients?.unanswered ?? 0);
+    if (unserved === 'turned-away' && held > 1)
+      return { summary: say('cause.pool-exhausted.clients', { count: held }), support: 'guessed' };
     // A request also leaves its session idle while it waits for another server.
     if (stalledServer(facts) !== undefined) return undefined;
-    if (probe?.outcome !== 'silent' && !errors.some((error) => says(error, /timed? ?out|deadline/i))) return undefined;
+    if (!isSeenSilent(facts) && !errors.some((error) => says(error, /timed? ?out|deadline/i))) return undefined;
     for (const { name, database, clientPorts } of dependencies) {
       const own = database?.sessions.filter(({ clientPort }) => clientPorts.includes(clientPort)) ?? [];
       if (own.length < 2 || !own.every(({ state, stateMs }) => state.startsWith('idle') && stateMs > 1500)) continue;
@@ -230,6 +234,7 @@ export const poolExhausted: CauseEntry = {
   },
   texts: {
     'cause.pool-exhausted': 'its pool of connections or workers is exhausted',
+    'cause.pool-exhausted.clients': 'it holds {count} connections and turns new ones away, probably at its limit',
     'cause.pool-exhausted.leak': 'its pool of connections to {database} is exhausted, probably by a leak',
     'cause.pool-exhausted.workers': 'it has reached its connection limit, worker_connections',
     'fix.pool-exhausted': 'look for code that takes from the pool and does not give back, or enlarge the pool',
