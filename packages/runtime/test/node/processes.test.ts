@@ -71,7 +71,8 @@ test('a later holder of a pid is never taken for the process', async () => {
   expect(processes.state(earlier)).toBe('gone');
   expect(processes.signal(earlier, 'SIGKILL')).toBe(false);
   await gone(earlier);
-  expect(processes.state(identity)).toBe('running');
+  // A program that has just started may still wait for the disk.
+  await expect.poll(() => processes.state(identity)).toBe('running');
 });
 
 test('a zombie is gone, whatever kill -0 says', async () => {
