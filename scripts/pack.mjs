@@ -13,6 +13,7 @@ const PROGRAMS = {
   member: 'host/dist/member/index.js',
   agent: 'host/dist/agent/index.js',
   dashboard: 'operations/dist/dashboard/server.js',
+  error: 'cli/dist/print-error.js',
   program: 'cli/dist/program.js',
   tasks: 'cli/dist/tasks.js',
 };

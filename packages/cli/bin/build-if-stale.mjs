@@ -96,19 +96,30 @@ function readDigest(root) {
 
 /** @param {string} root */
 export function digestSources(root) {
-  const hash = createHash('sha1');
-  const files = ['tsconfig.json', 'tsconfig.base.json', 'package-lock.json'];
-  for (const home of packageFolders(root)) {
-    files.push(join(home, 'tsconfig.json'), join(home, 'package.json'));
-    const found = readdirSync(join(root, home, 'src'), { recursive: true, encoding: 'utf8' });
-    for (const file of found.sort()) if (/\.(tsx?|json|css|html|svg)$/.test(file)) files.push(join(home, 'src', file));
-  }
-  for (const file of files) {
-    const stat = statSync(join(root, file), { throwIfNoEntry: false });
-    if (stat !== undefined) hash.update(`${file} ${stat.size} ${stat.mtimeMs}\n`);
-  }
-  return hash.digest('hex');
+  const ofPackages = packageFolders(root).flatMap((home) => [
+    `${home}/tsconfig.json`,
+    `${home}/package.json`,
+    ...sourcesIn(root, `${home}/src`),
+  ]);
+  const lines = ['tsconfig.json', 'tsconfig.base.json', 'package-lock.json', ...ofPackages].map((file) => {
+    const stat = statSync(`${root}/${file}`, { throwIfNoEntry: false });
+    return `${file} ${stat?.size} ${stat?.mtimeMs}\n`;
+  });
+  return createHash('sha1').update(lines.sort().join('')).digest('hex');
 }
+
+/**
+ * Every command in a checkout pays for this, and a recursive `readdirSync` and `join` are slower.
+ * @param {string} root
+ * @param {string} folder
+ * @returns {string[]}
+ */
+const sourcesIn = (root, folder) =>
+  readdirSync(`${root}/${folder}`, { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return sourcesIn(root, path);
+    return /\.(tsx?|json|css|html|svg)$/.test(path) ? path : [];
+  });
 
 /**
  * Runs `work` while no other launcher runs its own. A lock whose holder is dead is taken over.

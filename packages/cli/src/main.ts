@@ -48,26 +48,7 @@ for (const stream of [process.stdout, process.stderr])
 try {
   process.exitCode = await run();
 } catch (error) {
-  process.exitCode = await printError(error);
+  process.exitCode = (await packed('error', () => import('./print-error.js'))).printError(error);
 }
 // Standard output is flushed first. Connections that are still closing must not delay the exit.
 process.stdout.write('', () => process.exit());
-
-/** @returns the exit code */
-async function printError(error: unknown): Promise<number> {
-  if (error instanceof Error && 'syscall' in error && error.syscall === 'uv_cwd') {
-    console.error('reknit: the current directory was deleted or cannot be read; change to another one with  cd');
-    return EXIT.failed;
-  }
-  const { printable } = await import('@reknit/base');
-  const { isCliError } = await import('./cli-error.js');
-  const { reasonOf, withVariableNames } = await import('@reknit/operations/common');
-  // A member's refusal has the prefix already.
-  const text = printable(withVariableNames(reasonOf(error))).replace(/^reknit: /, '');
-  const exitCode = isCliError(error) ? error.exitCode : EXIT.failed;
-  if (process.env.REKNIT_ERRORS === 'json') console.error((await import('./error-json.js')).errorJson(error, text, exitCode));
-  else if (isCliError(error)) console.error(`reknit: ${text}`);
-  else if (process.env.REKNIT_TRACE !== undefined) console.error(error);
-  else console.error(`reknit: ${text}; set REKNIT_TRACE=1 for a stack trace`);
-  return exitCode;
-}

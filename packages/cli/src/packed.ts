@@ -6,7 +6,7 @@ const HOME: URL = new URL('packed/', import.meta.url);
 
 /** @param modules loads the same as the packed file of that name */
 export async function packed<Program>(
-  name: 'agent' | 'dashboard' | 'member' | 'program' | 'tasks',
+  name: 'agent' | 'dashboard' | 'error' | 'member' | 'program' | 'tasks',
   modules: () => Promise<Program>,
 ): Promise<Program> {
   return isWanted() && isCurrent(HOME) ? import(new URL(`${name}.js`, HOME).href) : modules();
