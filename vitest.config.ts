@@ -5,8 +5,7 @@ import { readFileSync } from 'node:fs';
 import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config';
 import { findTestFiles } from './scripts/testing/test-files.mjs';
 import { tierOf } from './scripts/testing/tiers.mjs';
-import { SHARED_PROCESS_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
-import { compiledPackages } from './tests/support/compiled-packages.js';
+import { SHARED_PROCESS_FLAGS, SHORT_TEST_FLAGS, SIMULATION_FLAGS } from './scripts/testing/v8-flags.mjs';
 import { setCertificatesAside } from './tests/support/environment.js';
 import { LongestFirst } from './tests/support/longest-first.js';
 import { threadsFromSources } from './tests/support/threads-from-sources.js';
@@ -35,7 +34,7 @@ const SIMULATES =
   /\/(truth\/virtual\/|((virtual|moving)-fleet|disturbed-rollout|mutants)\.js)|import \{ simulate\w+ \} from '@reknit\/simulator'/;
 
 function groupOf(path: string): Group {
-  if (contains(path, /\bvi\.(mock|doMock)\(/)) return 'mocked';
+  if (contains(path, /\bvi\.(mock|doMock|hoisted)\(/)) return 'mocked';
   if (/^tests\/(long|.+\/alone)\//.test(path)) return 'alone';
   if (PURE.test(path)) return 'pure';
   if (/^tests\/(slow|release)\//.test(path) && contains(path, SIMULATES)) return 'virtual';
@@ -68,9 +67,9 @@ const GROUPS: Readonly<Record<Group, TestProjectInlineConfiguration['test']>> = 
 };
 
 /** vitest hands the conditions to Node.js too, where `import` would give CommonJS packages modules that are not for them. */
-const resolving = (...conditions: string[]): ViteUserConfig => ({ resolve: { conditions }, ssr: { resolve: { conditions } } });
-const FROM_SOURCES: ViteUserConfig = { plugins: [threadsFromSources], ...resolving('source', 'node', 'default') };
-const FROM_BUILD: ViteUserConfig = { plugins: [compiledPackages], ...resolving('node', 'default') };
+const conditions = ['source', 'node', 'default'];
+const FROM_SOURCES: ViteUserConfig = { plugins: [threadsFromSources], resolve: { conditions }, ssr: { resolve: { conditions } } };
+const FROM_BUILD_FLAGS = ['--import', new URL('tests/support/compiled-packages.ts', ROOT).href];
 
 function isIn(mode: string, path: string): boolean {
   if (mode === 'quick' || mode === 'systemd') return tierOf(path) === mode;
@@ -86,10 +85,11 @@ const workersIn = (mode: string): number | string => ({ test: '100%', quick: '10
 function projectsOf(mode: string): TestProjectInlineConfiguration[] {
   const files = findTestFiles().filter((path) => isIn(mode, path));
   const groups = files.map(groupOf);
+  // Only a source can get a mock in place of what it imports.
+  const runsSources = (name: string): boolean => mode === 'test' || name === 'mocked';
   return Object.entries(GROUPS).map(([name, options]) => ({
     extends: true,
-    // Only a source can get a mock in place of what it imports.
-    ...(mode === 'test' || name === 'mocked' ? FROM_SOURCES : FROM_BUILD),
+    ...(runsSources(name) && FROM_SOURCES),
     test: {
       name,
       include: files.filter((_, at) => groups[at] === name),
@@ -103,6 +103,12 @@ function projectsOf(mode: string): TestProjectInlineConfiguration[] {
       setupFiles: ['tests/support/each-file.ts', 'tests/support/property-seed.ts'],
       maxWorkers: workersIn(mode),
       ...options,
+      experimental: { viteModuleRunner: runsSources(name), nodeLoader: false },
+      execArgv: [
+        ...(options?.execArgv ?? []),
+        ...(mode === 'quick' ? SHORT_TEST_FLAGS : []),
+        ...(runsSources(name) ? [] : FROM_BUILD_FLAGS),
+      ],
     },
   }));
 }
