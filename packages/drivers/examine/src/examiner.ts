@@ -352,6 +352,7 @@ export class Examiner {
       if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
       else if ((isDue && (!recorder.isOnlyWatched || round % WATCHED_EVERY_ROUNDS === 0)) || recorder.isYoung)
         await recorder.sample(this.#viewOf(subject), this.#disks.disks, mountsNow);
+      else if (isDue && recorder.isWriting) await recorder.readLogs(this.#viewOf(subject), true);
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
     }
     // The table has a line for every probe of the last minute, so it is read once for all instances.

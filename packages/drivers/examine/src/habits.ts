@@ -2,6 +2,7 @@
 import { basename, dirname } from 'node:path';
 import type { ThreadWaits } from '@reknit/diagnosis/causes';
 import { isBelow, isKernelPath, type Mount, mountOf, readLink, userOf } from '@reknit/linux';
+import { beforeRotation, isNamedAccessLog } from './access-logs.js';
 import { reachedAt, unixListenersOf } from './addresses.js';
 import { declaredPaths } from './declared.js';
 import { type Descriptor, descriptorsOf, isWritable, ownSockets, type TcpSocket } from './descriptors.js';
@@ -14,6 +15,10 @@ const FILES_MAX = 64;
 const PEERS_MAX = 16;
 const LISTENS_MAX = 16;
 const MOUNTS_MAX = 12;
+
+/** A numbered one is a database's write-ahead log. */
+const isLog = (path: string): boolean =>
+  !/^\d+\./.test(basename(path)) && /(?:[._]log|\.err|\.out)$|\/logs?\/[^/]+\.(?:txt|json|jsonl)$/.test(path);
 
 interface Behaviour {
   readonly at: number;
@@ -142,20 +147,26 @@ export class Habits {
     return [...new Set([...[...outputOf(view), ...paths].map((path) => mountOf(path, mounts)), ...below])].slice(0, MOUNTS_MAX);
   }
 
-  /** The logs that it writes beside its output. A numbered one is a database's write-ahead log. */
+  /** The logs that it writes beside its output, apart from its access logs. */
   logFiles({ managed, logFile, owned }: SubjectView): readonly string[] {
     const watched = managed.instance.detect.flatMap((spec) =>
       spec.kind === 'log' && spec.source.kind === 'file' ? [spec.source.path] : [],
     );
     if (owned !== undefined) return watched;
-    const isLog = (path: string): boolean =>
-      !/^\d+\.|access/.test(basename(path)) && /(?:[._]log|\.err|\.out)$|\/logs?\/[^/]+\.(?:txt|json|jsonl)$/.test(path);
     // Only a few are read, so a log of errors goes first.
     const named = [...declaredPaths(managed), ...this.written.toReversed()]
-      .filter(isLog)
+      .filter((path) => isLog(path) && !isNamedAccessLog(path))
       .sort((a, b) => Number(/err/.test(basename(b))) - Number(/err/.test(basename(a))));
     // The agent's own file may be reached through a link, or have been rotated.
     const outputs = this.#outputs.filter((path) => !basename(path).startsWith(basename(logFile)));
     return [...new Set([...watched, ...named, ...outputs])].filter((path) => path !== logFile);
+  }
+
+  /** @param followed the logs that are read anyway */
+  accessLogs({ owned, logFile }: SubjectView, followed: readonly string[]): readonly string[] {
+    const held = owned?.otherLogs ?? this.written.toReversed().filter((path) => isLog(beforeRotation(path)));
+    return held
+      .filter((path) => ![logFile, ...followed].includes(beforeRotation(path)))
+      .sort((a, b) => Number(isNamedAccessLog(b)) - Number(isNamedAccessLog(a)));
   }
 }

@@ -1,3 +1,4 @@
+export { isNamedAccessLog } from './access-logs.js';
 export { isWildcard, reachedAt } from './addresses.js';
 export { PathNotices } from './closed-paths.js';
 export { CONFIG_FILE } from './declared.js';

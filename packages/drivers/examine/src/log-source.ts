@@ -17,7 +17,9 @@ export class LogSource {
   readonly path: string;
   /** The file's modification time at the last read, in milliseconds since 1970. */
   writtenAt = 0;
-  readonly #mount: Mount | undefined;
+  /** The inode that the path led to at the last read. */
+  file: number | undefined;
+  readonly mount: Mount | undefined;
   #position: TailPosition | undefined;
   readonly #startedAt: number = Number.POSITIVE_INFINITY;
   #isMidLine = false;
@@ -29,9 +31,13 @@ export class LogSource {
    */
   constructor(path: string, mount: Mount | undefined, from?: TailPosition | { readonly startedAt: number }) {
     this.path = path;
-    this.#mount = mount;
+    this.mount = mount;
     if (from !== undefined && 'startedAt' in from) this.#startedAt = from.startedAt;
     else this.#position = from;
+  }
+
+  get position(): TailPosition | undefined {
+    return this.#position;
   }
 
   /** Lets the first read begin this far before the end. */
@@ -67,12 +73,22 @@ export class LogSource {
     return textOf(start === first ? bytes : bytes.subarray(bytes.indexOf(NEWLINE) + 1 || bytes.length));
   }
 
+  /** Returns the whole lines of a piece that begins this far before the end, or at the beginning of a shorter file. */
+  async pieceBack(backBytes: number, bytesMax: number): Promise<{ readonly text: string; readonly isFirst: boolean }> {
+    const size = (await this.#end())?.offset ?? 0;
+    const from = Math.max(0, size - backBytes);
+    const bytes = (size === 0 ? undefined : await this.#read(from, Math.min(bytesMax, size - from))) ?? Buffer.alloc(0);
+    const lines = bytes.subarray(from === 0 ? 0 : bytes.indexOf(NEWLINE) + 1, bytes.lastIndexOf(NEWLINE) + 1);
+    return { text: textOf(lines), isFirst: from === 0 };
+  }
+
   async #end(): Promise<TailPosition | undefined> {
-    const mount = this.#mount;
+    const mount = this.mount;
     const stats =
       mount === undefined
         ? attempt(() => fs.statSync(this.path))
         : await mount.lane.run(mount.path, () => fs.promises.stat(this.path));
+    this.file = stats?.ino;
     if (!stats?.isFile()) return undefined;
     this.writtenAt = stats.mtimeMs;
     if (stats.birthtimeMs > this.#startedAt) this.#position ??= { file: stats.ino, offset: 0 };
@@ -81,8 +97,8 @@ export class LogSource {
 
   async #read(offset: number, length: number): Promise<Buffer | undefined> {
     const bytes = Buffer.allocUnsafe(length);
-    if (this.#mount !== undefined)
-      return await this.#mount.lane.run(this.#mount.path, async () => {
+    if (this.mount !== undefined)
+      return await this.mount.lane.run(this.mount.path, async () => {
         const file = await fs.promises.open(this.path);
         return bytes.subarray(0, (await file.read(bytes, 0, length, offset).finally(() => file.close())).bytesRead);
       });
@@ -98,7 +114,8 @@ export class LogSource {
 const offsetIn = (end: TailPosition, { file, offset }: TailPosition): number =>
   file === end.file && offset <= end.offset ? offset : 0;
 
-const textOf = (bytes: Buffer): string => bytes.toString().replace(COLOUR, '');
+export const withoutColours = (text: string): string => text.replace(COLOUR, '');
+const textOf = (bytes: Buffer): string => withoutColours(bytes.toString());
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour begins with an escape
 const COLOUR = /\u001b\[[\d;]{0,32}[a-zA-Z]/g;

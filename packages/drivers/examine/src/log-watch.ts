@@ -16,6 +16,7 @@ import { type Mount, mountOf, readMounts } from '@reknit/linux';
 import type { LogEnd } from '@reknit/model';
 import { SeenSecrets } from './finding-secrets.js';
 import { LogSource, type Piece } from './log-source.js';
+import { OutcomeWatch } from './outcome-watch.js';
 import type { SubjectView } from './subject-view.js';
 
 /** One piece is parsed in a few milliseconds. The regular reading takes one, and an examination goes on while its time lasts. */
@@ -33,6 +34,7 @@ export class LogWatch {
   readonly errors: ErrorHistory = new ErrorHistory();
   readonly secrets: SeenSecrets = new SeenSecrets();
   readonly newLines: NewLines = new NewLines();
+  readonly outcomes: OutcomeWatch = new OutcomeWatch();
   rhythms: Rhythms = new Rhythms();
   /** The number of errors so far, estimated where output was skipped. */
   errorCount = 0;
@@ -43,6 +45,10 @@ export class LogWatch {
   #lastOfOthers: { readonly at: number; readonly lines: readonly string[] } | undefined;
   readonly #ends: WeakMap<LogSource, string> = new WeakMap();
   #reading: Promise<unknown> = Promise.resolve();
+
+  get otherPaths(): readonly string[] {
+    return this.#others.map(({ path }) => path);
+  }
 
   /** @param startedAt the wall time of the start of its process */
   follow(paths: readonly string[], mounts: readonly Mount[], startedAt: number): void {
@@ -99,7 +105,8 @@ export class LogWatch {
     const deadline = depth === 'sample' ? 0 : performance.now() + BACKLOG_MS_MAX;
     const blocks: ErrorBlock[] = [];
     let [read, skipped] = [0, 0];
-    for (const source of [this.#outputOf(view), ...this.#others])
+    for (const source of [this.#outputOf(view), ...this.#others]) {
+      await this.outcomes.learnPast(source);
       for await (const piece of piecesOf(source, deadline)) {
         this.secrets.search(piece.text);
         const lines = piece.text.split('\n');
@@ -107,14 +114,17 @@ export class LogWatch {
         if (source !== this.#output) this.#lastOfOthers = { at, lines };
         this.rhythms.add(lines, at, piece.skippedBytes > 0 ? 'part' : 'all');
         this.newLines.add(lines, at);
+        this.outcomes.addPiece(source, piece);
         this.#keepEnd(source, piece.text);
         read += piece.text.length;
         skipped += piece.skippedBytes;
       }
+    }
     if (skipped > 0) this.skippedAt = at;
     const weight = 1 + skipped / Math.max(read, PIECE_BYTES);
     this.errors.add(blocks, at, weight);
     this.errorCount += weight * blocks.filter(({ severity }) => severity !== 'remark').length;
+    await this.outcomes.finishReading(at, blocks, weight);
   }
 }
 

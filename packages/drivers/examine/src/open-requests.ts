@@ -21,6 +21,8 @@ export interface OpenRequest {
   readonly waitedMs: Millis;
   /** It was sent right after an answer. So is the next statement of a transaction, but also a message that needs no answer. */
   readonly isFollowUp: boolean;
+  /** The packets with data that its connection has sent so far. */
+  readonly packets: number;
 }
 
 /** Reads the output of `ss -Htine`, which leaves out a field that is zero. */
@@ -29,7 +31,7 @@ export function openRequestsIn(output: string): readonly OpenRequest[] {
     const field = (name: string): number => Number(new RegExp(`\\s${name}:(\\d+)`).exec(entry)?.[1] ?? 0);
     const [sentMs, receivedMs, packets] = [field('lastsnd'), field('lastrcv'), field('data_segs_out')];
     if (packets === 0 || sentMs < WAIT_MS_MIN) return [];
-    const request = { target: `socket:[${field('ino')}]`, waitedMs: sentMs, isFollowUp: false };
+    const request = { target: `socket:[${field('ino')}]`, waitedMs: sentMs, isFollowUp: false, packets };
     if (field('data_segs_in') === 0) return packets <= REQUEST_PACKETS_MAX ? request : [];
     if (receivedMs - sentMs > TICK_MS) return request;
     const acknowledgedAfterMs = sentMs - field('lastack');

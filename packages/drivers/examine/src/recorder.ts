@@ -1,6 +1,7 @@
 // Keeps the history of one instance across its restarts, and derives its notices. A sample reads two small files of each process.
 import { totalmem } from 'node:os';
 import { createRedactor, type KnownSecret, type Millis } from '@reknit/base';
+import { cleaned } from '@reknit/base/codes';
 import type { Instruments, TailPosition } from '@reknit/diagnosis';
 import {
   type CauseFacts,
@@ -9,6 +10,7 @@ import {
   isSlowerThanUsual,
   noticesOf,
   presentable,
+  presentableLine,
   Rhythms,
   Trend,
 } from '@reknit/diagnosis/causes';
@@ -208,7 +210,7 @@ export class Recorder {
       if (!this.run.hasLearntCalls) this.#learnCalls(view, mounts, at);
       this.followLogs(view, mountsNow());
     }
-    await this.logs.read(view, this.#stamp, 'sample');
+    await this.readLogs(view, isWell);
     // What it prints while it starts is no rhythm.
     if (this.run.well === undefined) this.logs.rhythms = new Rhythms();
     if (at - (this.history.at(-1)?.at ?? 0) >= 0.9 * SAMPLE_EVERY_MS) this.#record(pids, probe);
@@ -217,6 +219,38 @@ export class Recorder {
       this.notices = (await this.#noticesAt(view, disks, isWell)).map((notice) =>
         presentable(notice, createRedactor(this.secretsOf(view))),
       );
+  }
+
+  /** Between two samples only its logs are read, and only if it has been writing. */
+  get isWriting(): boolean {
+    return this.logs.outcomes.isActive(this.#stamp());
+  }
+
+  /** While its probes fail, those tell of it, and its logs add no evidence. */
+  async readLogs(view: SubjectView, isWell: boolean): Promise<void> {
+    const { logs, habits } = this;
+    const { component, instance } = view.managed;
+    logs.outcomes.probedPaths = instance.detect.flatMap((spec) =>
+      spec.kind === 'probe' && spec.probe.kind === 'http' ? spec.probe.url.replace(/^\w+:\/\/[^/]*\/?/, '/') : [],
+    );
+    logs.outcomes.followAccessLogs(habits.accessLogs(view, logs.otherPaths), readMounts);
+    await logs.read(view, this.#stamp, 'sample');
+    const isDatabase = component.replication !== undefined || habits.kind === 'database';
+    const role = isDatabase ? 'database' : habits.listens.length > 0 ? 'server' : 'worker';
+    const scope = {
+      now: this.#stamp(),
+      pids: view.pids,
+      networkPid: habits.network?.pid,
+      polls: habits.polls,
+      variables: view.secrets,
+    };
+    const isJudged = isWell && component.policy.oneShot !== true && !isFront(component);
+    this.clientEvidence = (isJudged ? await logs.outcomes.judge(role, scope) : []).map((each) => {
+      if (each.treatment === 'serves') return each;
+      logs.errors.noteFailing(each.since, each.at);
+      const redact = createRedactor(this.secretsOf(view));
+      return { ...each, reason: cleaned(each.reason, (text) => presentableLine(text, redact)) };
+    });
   }
 
   followLogs(view: SubjectView, mounts: readonly Mount[]): void {

@@ -30,6 +30,8 @@ export interface OwnedView {
   readonly binding?: CauseFacts['binding'];
   /** Returns the mounts that it sees. */
   mounts(): readonly Mount[];
+  /** The logs that it holds open, and that the copy leaves out. */
+  readonly otherLogs: readonly string[];
   /** The restarts and the new containers that others have asked its owner for. */
   readonly changes: readonly RecentChange[];
   /** It is present if its owner checks its health. */

@@ -65,7 +65,7 @@ export async function awaitedServers(scope: WaitingScope): Promise<readonly Awai
 }
 
 /** A listener on all addresses serves this one only if it is an address of this host. */
-function listenerAt(address: string, sockets: readonly TcpSocket[]): TcpSocket | undefined {
+export function listenerAt(address: string, sockets: readonly TcpSocket[]): TcpSocket | undefined {
   const host = address.slice(0, address.lastIndexOf(':') + 1);
   const isHere = host.startsWith('127.') || sockets.some(({ local }) => local.startsWith(host));
   return sockets.find(

@@ -172,7 +172,8 @@ test('requests that were open while a program was well are usual, but not those 
     [9000, 3],
   ]) {
     polls.noteSurvey(7, { at: at!, outgoing, networkPid: undefined });
-    if (polls.due) polls.noteLook(outgoing.slice(0, open).map(({ target }) => ({ target, waitedMs: 900, isFollowUp: false })));
+    if (polls.due)
+      polls.noteLook(outgoing.slice(0, open).map(({ target }) => ({ target, waitedMs: 900, isFollowUp: false, packets: 1 })));
   }
   expect([polls.usualAt(socket.remote, 5000), polls.usualAt(socket.remote, 9000)]).toEqual([1, 3]);
 });

@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { attempt, type Millis } from '@reknit/base';
 import type { TailPosition } from '@reknit/diagnosis';
-import { LogSource, timeOfLine } from '@reknit/examine';
+import { isNamedAccessLog, LogSource, timeOfLine } from '@reknit/examine';
 import { mountOf, readMounts, rooted } from '@reknit/linux';
 import type { OutputLine } from '@reknit/owners';
 
@@ -16,6 +16,10 @@ const MARKS_MAX = 256;
 const START_ERROR = /Failed (?:at step|to (?:execute|locate|load environment|run|set\b))/;
 /** The name of the unit would pass for that of the file which is missing. */
 const UNIT_PREFIX = /^\S+\.service: /;
+
+/** A link in a container's file system must not lead out of it. */
+export const belowRoot = (path: string): string =>
+  path.replace(/^(\/proc\/\d+\/root)(\/.*)$/, (_, root, below) => rooted(root, below));
 
 /** Returns the lines of a log's last `spanMs`. Their times are compared only with each other, because their zone may be unknown. */
 function endOf(text: string, spanMs: Millis): string {
@@ -32,6 +36,7 @@ export class OutputCopy {
   readonly #path: string;
   readonly #onLines: (text: string) => void;
   #files: readonly LogSource[] = [];
+  #known: readonly string[] = [];
   /** Where the last lines begin, with their times. */
   #marks: readonly { readonly at: number; readonly position: TailPosition }[] = [];
   #reading: Promise<void> = Promise.resolve();
@@ -45,6 +50,11 @@ export class OutputCopy {
 
   get hasFiles(): boolean {
     return this.#files.length > 0;
+  }
+
+  /** Its access logs, and the files that were too many. */
+  get uncopied(): readonly string[] {
+    return this.#known.filter((path) => this.#files.every((each) => each.path !== path));
   }
 
   add(lines: readonly Omit<OutputLine, 'cursor'>[]): void {
@@ -72,14 +82,18 @@ export class OutputCopy {
 
   /** Adds log files to those that are copied. @param backBytes how much of their present content is copied too */
   follow(paths: readonly string[], backBytes = 0): void {
-    const fresh = paths
-      .filter((path) => !/access/.test(basename(path)))
-      .map((path) => path.replace(/^(\/proc\/\d+\/root)(\/.*)$/, (_, root, below) => rooted(root, below)))
-      .filter((path) => this.#files.every((each) => each.path !== path));
+    this.#known = paths.map(belowRoot);
+    // Only a few are copied, so a log of errors goes first.
+    const wanted = this.#known
+      .filter((path) => !isNamedAccessLog(path))
+      .sort((a, b) => Number(/err/.test(basename(b))) - Number(/err/.test(basename(a))))
+      .slice(0, FILES_MAX);
+    const fresh = wanted.filter((path) => this.uncopied.includes(path));
     if (fresh.length === 0) return;
     const mounts = readMounts();
     const sources = fresh.map((path) => new LogSource(path, mountOf(path, mounts)).startingBack(backBytes));
-    this.#files = [...sources, ...this.#files].slice(0, FILES_MAX);
+    const kept = this.#files.toSorted((a, b) => Number(wanted.includes(b.path)) - Number(wanted.includes(a.path)));
+    this.#files = [...sources, ...kept].slice(0, FILES_MAX);
   }
 
   /**

@@ -265,6 +265,7 @@ export class OwnedService {
         binding: this.#state && bindingOf(this.#followed, this.#state),
         hasRunUnseen: this.#hasRunUnseen,
         mounts: () => this.#readMounts(pid),
+        otherLogs: this.#output.uncopied,
         changes: this.#changes.recent,
         healthCheck: declaration?.hasHealthCheck ? () => this.health.asked(this.#options.stamp()) : undefined,
       },

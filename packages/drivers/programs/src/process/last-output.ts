@@ -1,7 +1,7 @@
 // Extracts the end of a program's output for people and for the diagnosis of its exit. Secrets are redacted, because the
 // text goes into the incident and thus into the store.
 import { stripVTControlCharacters } from 'node:util';
-import { CAUSES, type ErrorBlock, finalErrorsIn } from '@reknit/diagnosis/causes';
+import { AccessLineReader, CAUSES, type ErrorBlock, finalErrorsIn } from '@reknit/diagnosis/causes';
 
 export const LAST_BYTES_MAX = 8192;
 /** An uncaught error of Node.js is a dozen lines, without the frames of its stack. */
@@ -35,7 +35,7 @@ export function shownLines(lines: readonly string[]): readonly string[] {
     .map((line) => line.trimEnd().slice(0, LINE_CHARACTERS_MAX));
 }
 
-/** Returns the line that says why the program ended, or else the last line. */
+/** Returns the line that says why the program ended, or else the last line that is no request, because a path may hold a secret. */
 export function tellingLine(lines: readonly string[]): string | undefined {
   const errors = finalErrorsIn(lines).filter(
     ({ severity, headline, linesAfter }) =>
@@ -44,8 +44,10 @@ export function tellingLine(lines: readonly string[]): string | undefined {
   const hasClue = ({ headline }: ErrorBlock): boolean =>
     CAUSES.some(({ name, clue }) => name !== 'new-error' && clue?.test(headline));
   const error = errors.find((each) => each.severity === 'trace' || hasClue(each) || TELLS_WHY.test(each.headline)) ?? errors[0];
-  const last = lines.findLast((each) => /[\p{L}\d]/u.test(each) && !each.startsWith('Node.js v')) ?? lines.at(-1);
-  const needsLast = error !== undefined && error.linesAfter > 0 && BANNER.test(error.headline);
+  const reader = new AccessLineReader();
+  const own = lines.filter((each) => reader.read(each) === undefined);
+  const last = own.findLast((each) => /[\p{L}\d]/u.test(each) && !each.startsWith('Node.js v')) ?? own.at(-1);
+  const needsLast = last !== undefined && error !== undefined && error.linesAfter > 0 && BANNER.test(error.headline);
   const line = needsLast ? `${error.headline} ${last}` : (error?.headline ?? last);
   return line?.slice(0, LINE_CHARACTERS_MAX);
 }

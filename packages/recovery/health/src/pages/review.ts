@@ -96,7 +96,9 @@ export class Review {
 
   #worded(draft: Draft, { effects: more = [], ...background }: Background): Page {
     const { wall: at, host, hosts, conditions, incidents, subjects } = this.input;
-    const page = { ...withoutUndefined(draft), at, host };
+    // A path may hold a secret that nothing tells from a word, so only `why` shows the requests of an error.
+    const facts = draft.facts?.map(({ requests: _, ...fact }) => fact);
+    const page = { ...withoutUndefined({ ...draft, facts }), at, host };
     const [lead, ...named] = (page.conditions ?? []).map((id) => this.condition(id));
     const effects = [...new Set([...named, ...more, ...effectsOf(lead, conditions)])].filter((each) => each !== undefined);
     const record = incidents.get(page.incident) ?? background.incident;

@@ -14,6 +14,19 @@ export {
 } from '../chain/testimony.js';
 export { traceFailure } from '../chain/trace.js';
 export { withoutQuotedText } from '../chain/withhold.js';
+export { AccessLineReader, type LoggedRequest } from '../outcomes/access-lines.js';
+export { lookAtRequests, type RequestsLook } from '../outcomes/one-look.js';
+export { type DatedRequest, isSuccess, REQUESTS_PER_READING_MAX, RequestHistory } from '../outcomes/request-history.js';
+export {
+  type ServerKind,
+  type Silence,
+  type UnreadInput,
+  type WaitingCall,
+  type WorkerWaits,
+  whyStalled,
+} from '../outcomes/stalls.js';
+export { type ProgramRole, WorkHistory } from '../outcomes/work-history.js';
+export { kindOfLine, type WorkLine } from '../outcomes/work-lines.js';
 export { baseFactsOf, presentableFact } from './base-facts.js';
 export { databaseConnections } from './catalogue/databases.js';
 export { nameOfError, PARSING, variablesIn } from './catalogue/deployment.js';

@@ -110,7 +110,7 @@ function placesOf({ frames = [] }: BaseFact): readonly string[] {
 
 /** @param told the first line of the page, which may quote the message already, and its step */
 export function describeError(fact: BaseFact, account: Recorded, now: number, told: string): string {
-  const { quote, requests = [], subject, isElsewhere } = fact;
+  const { quote, subject, isElsewhere } = fact;
   const about = fact.text === '' ? '' : ` (${short(sayAbout(fact, now, account))})`;
   const head = isElsewhere ? `${subject}: ` : '';
   const [first = '', ...others] = (quote ?? []).map((line) => withoutToldPaths(messageIn(line), told));
@@ -121,7 +121,7 @@ export function describeError(fact: BaseFact, account: Recorded, now: number, to
   if (quote === undefined) return `${head}${fact.kind === 'error' ? 'a new error, whose text is left out' : 'a line'}${tail}`;
   const room = Math.max(QUOTE_MAX - head.length - tail.length, ROW_MAX / 2);
   const message = clipped(fitting(lines, room, ' | ') ?? '', room);
-  return `${head}${fitting([message, requests[0] && `for ${requests[0]}`], room, ' ')}${tail}`;
+  return `${head}${message}${tail}`;
 }
 
 interface ProbeRow {

@@ -31,6 +31,7 @@ const REMARK_WORDS =
   /\b(?:no (?:such|space|route|server|live)|not (?:found|set|known|permitted|defined|allowed)|too (?:many|large)|time(?:d )?out|out of|already|read-?only|invalid|unknown|unrecognized|unexpected|missing|required|must be|expired|exceeded|exhausted|reached|not enough|unreachable|unavailable|unbound|deadlock|locked|corrupt|malformed|bad |wrong|unauthori|forbidden|segmentation|is down|reset by|stale|file exists|sigkill|signal:? 9)/i;
 const ERROR_CODE = /\b(?:E(?:NO|CONN|ADDR|ACCES|PERM|[MN]FILE|ROFS|DQUOT|TIMED|AI_|HOST|NET|IO\b)|NOAUTH|MISCONF|OOM\b|CERT_)/;
 const LEVEL = /\b(?:(trace|debug|info|notice|warn|warning)|error|fatal|crit|critical|emerg|alert|severe)\b|[a-z](warning):/i;
+const WARNS = /\bwarn(?:ing)?\b/i;
 /** Other spellings of a mild level: a single letter, and those of PostgreSQL and MySQL. */
 const MILD_MARK = /^[IW]\d{4} |\d [DINW] \| |\[(?:[DIW]|Note)\] |\] (?:\S{1,130} )?LOG:? /;
 const NO_ERRORS =
@@ -56,6 +57,13 @@ const LIBRARY =
 export const mayHoldErrors = (text: string): boolean => isSuspect(text) || /[ =]5\d\d\b|"level":[56]0/.test(text);
 
 const isSuspect = (text: string): boolean => ERROR_WORDS.test(text) || REMARK_WORDS.test(text) || ERROR_CODE.test(text);
+
+/** True if one line is an error or a warning by its words. */
+export const reportsTrouble = (line: string): boolean => isSuspect(line.replace(NO_ERRORS, '')) || WARNS.test(line.slice(0, 80));
+
+/** A worker that will retry a job often logs its failure as a warning. A remark with a word such as "already" tells of none. */
+export const isComplaint = ({ severity, headline }: ErrorBlock): boolean =>
+  severity !== 'remark' || ERROR_WORDS.test(headline) || ERROR_CODE.test(headline) || WARNS.test(headline.slice(0, 80));
 
 function severityOf(line: string): ErrorBlock['severity'] {
   if (MILD_MARK.test(line.slice(0, 80))) return 'remark';

@@ -25,6 +25,8 @@ interface Period {
   readonly from: number;
   readonly to: number;
   wasWell: boolean;
+  /** Its clients failed, whatever its probes said. */
+  wasFailing?: true;
 }
 
 interface Template {
@@ -87,13 +89,19 @@ export class ErrorHistory {
     for (let at = this.#periods.length - 1; at >= 0; at--) {
       const period = this.#periods[at]!;
       if (period.wasWell || period.from < from) return;
-      period.wasWell = period.to <= to;
+      period.wasWell = period.to <= to && period.wasFailing !== true;
     }
   }
 
   /** The process has exited by itself. That it still ran after its last errors does not make them usual. */
   noteUnwell(since: number): void {
     for (const period of this.#periods) if (period.to > since) period.wasWell = false;
+  }
+
+  /** It has failed its clients during this time, so these errors must not pass for usual when they come back. */
+  noteFailing(from: number, to: number): void {
+    for (const period of this.#periods)
+      if (period.to >= from && period.from < to) Object.assign(period, { wasWell: false, wasFailing: true });
   }
 
   /** Returns the errors that are new or much more frequent since then, the latest first. */

@@ -18,6 +18,9 @@ const STATUS = /(?:^|[\s=])([1-5]\d\d)(?=$|[\s,])(?! ?ms)/;
 const ERROR_LEVEL = /\b(?:error|fatal|crit|critical|alert|emerg|severe|exception|failed)\b/i;
 const CLIENT_FIELDS =
   /(?:, )?\b(?:request|referr?er|user.?agent|ua|query|uri)(?:: |=)"[^"]*"|\buser.?agent[:=].*|, host: "[^"]*"|, client: [^,]*/gi;
+/** Django, Flask and gunicorn name the path of a failed request without its method. */
+const FAILED_PATH = /\b(Internal Server Error:|Bad Gateway:|Service Unavailable:|Exception on|Error handling request) \/\S*/;
+const QUERY = /(\/[^\s/"'?]{0,100})\?[\w%.[\]-]{1,60}=[^\s"']*/g;
 const MESSAGE_KEY =
   /^(?:msg|message|event|e|err|errors?|exc_info|exception|stack(?:_?trace)?|cause|reason|details?|error\.\w+)$/i;
 const PROPERTY_KEY = /^(?:code|errno|sqlstate|path|address|port|host|hostname)$/i;
@@ -65,7 +68,7 @@ export const SERVER_ERROR = 'requests fail with status';
 /** Of an access log only a server error's status is kept, because URLs and headers are a stranger's text. */
 export function withoutClientText(line: string): string {
   const request = REQUEST.exec(line);
-  if (request === null) return line.replace(CLIENT_FIELDS, '');
+  if (request === null) return line.replace(CLIENT_FIELDS, '').replace(FAILED_PATH, '$1 a request').replace(QUERY, '$1');
   const [before, after] = [line.slice(0, request.index), line.slice(request.index + request[0].length)];
   const isAccessLine = / HTTP\/\d| [1-5]\d\d$/.test(after);
   const hasReason =
@@ -75,7 +78,8 @@ export function withoutClientText(line: string): string {
     return line
       .replace(CLIENT_FIELDS, '')
       .replace(/(upstream: "\w+:\/\/(?!unix:)[^/"]*)[^"]*/, '$1')
-      .replace(REQUEST, 'a request');
+      .replace(REQUEST, 'a request')
+      .replace(QUERY, '$1');
   const status = (STATUS.exec(after) ?? STATUS.exec(before))?.[1];
   return status?.startsWith('5') ? `${SERVER_ERROR} ${status}` : '';
 }
