@@ -111,6 +111,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
       agent: platform.guards?.report,
       inquiries: drivers.inquiries,
+      firstLook: watched.firstLook,
       declaration: (): DeclarationReport | undefined => fleetRollouts?.report(),
       fallBacks: () => fallBacks.report(),
       comparisons:

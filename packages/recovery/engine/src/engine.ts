@@ -93,6 +93,7 @@ export class Engine {
     const name = options.host ?? options.hostName ?? options.observer;
     this.#pages = new PageWatch({
       ...{ host, name, reporter, problems: this.#problems, channels: options.pages ?? [], fleet: options.health?.fleet },
+      firstLook: options.health?.firstLook,
       evidence: () => this.evidence(),
       otherNeeds: () => [...(this.#replication?.needs() ?? []), ...(this.#placement?.dispatcher.needs() ?? [])],
     });

@@ -72,6 +72,7 @@ export { Publisher } from './incidents/publisher.js';
 export { type Chapter, chapterOf, type Mark, type Span } from './incidents/timeline.js';
 export type { HeldRepair, IncidentChange, Need, Notice, PagerInput, PagerMemory, Subjects } from './pages/contract.js';
 export { type PageChannel, PageDelivery } from './pages/delivery.js';
+export { wordFirstLook } from './pages/first-look.js';
 export { pageOfNotice } from './pages/openings.js';
 export { wordPage } from './pages/page-text.js';
 export { BLANK_PAGER_MEMORY, decidePages } from './pages/pager.js';

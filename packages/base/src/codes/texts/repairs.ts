@@ -166,6 +166,7 @@ export const REPAIRS = {
   'page.doubtful-finish':
     '{subject} logged an error and exited with code 0, so it counts as finished and stays down; if it should keep running, declare  restart: always',
   'page.failover-approval': '{reason}',
+  'page.first-look': 'the watch on {host} has begun, and these were broken already',
   'page.notice': '{reason}',
   'page.repair-failed': '{reason}',
   'page.restrained': 'not acted on: {reason}',

@@ -161,6 +161,7 @@ export const REPAIRS = {
   'page.doubtful-finish':
     '{subject} 记录了错误并以退出码 0 退出，因此视为已完成且不再启动；若它应持续运行，请声明  restart: always',
   'page.failover-approval': '{reason}',
+  'page.first-look': '{host} 上的监视已经开始，以下各项此前就有故障',
   'page.notice': '{reason}',
   'page.repair-failed': '{reason}',
   'page.restrained': '未处理：{reason}',

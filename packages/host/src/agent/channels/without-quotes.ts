@@ -2,12 +2,13 @@
 // the page is built anew from names, and from the fixed texts of the catalogue.
 
 import { CAUSES, withoutQuotedText } from '@reknit/diagnosis/causes';
-import { wordPage } from '@reknit/health';
+import { wordFirstLook, wordPage } from '@reknit/health';
 import type { RootCause } from '@reknit/model';
 import type { Page } from './formats/format.js';
 
 export function withoutQuotes(page: Page): Page {
   if (page.test) return page;
+  if (page.code === 'page.first-look') return { ...page, text: wordFirstLook(page.host!, page.components ?? []) };
   const { text: _text, lastWords: _lastWords, rootCause: quoted, facts, ...rest } = page;
   const rootCause = quoted && inGeneralTerms(quoted);
   const names = { ...rest, ...(rootCause && { rootCause }), ...(facts && { facts: withoutQuotedText(facts) }) };

@@ -46,12 +46,12 @@ export class FoundComponents {
     return this.#found;
   }
 
-  get hasListedProblems(): boolean {
-    return this.#record.hasListedProblems === true;
-  }
-
-  noteListedProblems(): void {
-    this.#save({ ...this.#record, hasListedProblems: true });
+  get firstLook(): { isPending(): boolean; end(): void } {
+    const { specification } = this.#options;
+    return {
+      isPending: () => specification.record.declaration.watch !== undefined && this.#record.hasListedProblems !== true,
+      end: () => this.#save({ ...this.#record, hasListedProblems: true }),
+    };
   }
 
   /** Takes the result of a look, and resolves once the engine has followed it. */

@@ -26,7 +26,14 @@ export interface ExternalStore {
   explain?(failure: string, code?: string): Pick<StoreReport, 'refusal' | 'next'>;
 }
 
+/** It outlives the agent, so that a watch lists the old failures of its machine only once. */
+export interface FirstLook {
+  isPending(): boolean;
+  end(): void;
+}
+
 export interface HealthOptions {
+  readonly firstLook?: FirstLook | undefined;
   /** This is absent if the agent is the only one. */
   readonly fleet?: FleetLink | undefined;
   readonly inquiries?: Inquiries | undefined;

@@ -10,6 +10,7 @@ import type { HostContext } from '../host-context.js';
 import type { ProblemIncidents } from '../problem-incidents.js';
 import type { Reporter } from '../reporter.js';
 import { needOf } from './needs.js';
+import type { FirstLook } from './options.js';
 
 export interface PageWatchOptions {
   readonly host: HostContext;
@@ -18,6 +19,7 @@ export interface PageWatchOptions {
   readonly reporter: Reporter;
   readonly problems: ProblemIncidents;
   readonly fleet: FleetLink | undefined;
+  readonly firstLook: FirstLook | undefined;
   /** Returns undefined in an engine without the model of health, which pages only what needs a person. */
   readonly evidence: () => HealthEvidence | undefined;
   /** The needs of failovers and of stranded instances. */
@@ -55,15 +57,21 @@ export class PageWatch {
 
   /** Sends and ends what is due. Returns the conditions that it has found. */
   review(evidence: HealthEvidence | undefined, manner: 'by-agreement' | 'alone' = 'by-agreement'): readonly HealthCondition[] {
-    const { host, problems, fleet } = this.#options;
+    const { host, problems, fleet, firstLook } = this.#options;
     const conditions = evidence === undefined ? [] : deriveConditions(evidence);
-    const { memory, pages, incidents, alarms } = host.readOnly(() =>
-      decidePages(this.#memory, { ...this.#gather(evidence), conditions, isStopping: manner === 'alone' }),
+    const { memory, pages, incidents, alarms, endsFirstLook } = host.readOnly(() =>
+      decidePages(this.#memory, {
+        ...this.#gather(evidence),
+        conditions,
+        isStopping: manner === 'alone',
+        isFirstLook: firstLook?.isPending(),
+      }),
     );
     this.#memory = memory;
     // The page is journalled first. If the agent dies in between, the next one still knows the page, and ends it.
     for (const page of pages) this.delivery.send(page);
     for (const change of incidents) problems.apply(change);
+    if (endsFirstLook) firstLook?.end();
     const isNews = JSON.stringify(alarms) !== JSON.stringify(this.alarms);
     this.alarms = alarms;
     if (isNews) fleet?.announce();

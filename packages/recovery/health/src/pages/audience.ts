@@ -32,7 +32,7 @@ export const audienceOfConditions = (conditions: readonly HealthCondition[], roo
 });
 
 /** The audience of an incident only grows, so whoever has heard of it also hears how it goes on. */
-const joinAudiences = (...all: readonly PageAudience[]): PageAudience => ({
+export const joinAudiences = (...all: readonly PageAudience[]): PageAudience => ({
   severity: all.some(({ severity }) => severity === 'critical') ? 'critical' : 'warning',
   components: [...new Set(all.flatMap(({ components }) => components))].sort(),
 });

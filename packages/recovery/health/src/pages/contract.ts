@@ -80,6 +80,8 @@ export interface PagerInput {
   readonly latenessMs: Millis;
   /** The agent is about to stop, so no page waits for other hosts or for an examination. */
   readonly isStopping: boolean;
+  /** The watch has not yet told any channel what is broken. */
+  readonly isFirstLook?: boolean | undefined;
 }
 
 export interface Proposal {
@@ -117,6 +119,7 @@ export interface PagerMemory {
   /** Since when another host has been trying to deliver a page. */
   readonly sendingSince: ReadonlyMap<string, Millis>;
   readonly heirs: ReadonlyMap<string, Heir>;
+  readonly firstLookSince?: Millis | undefined;
 }
 
 /** A condition that is paged has an incident of its own, which follows its pages. */
@@ -138,4 +141,6 @@ export interface PagerOutput {
   readonly incidents: readonly IncidentChange[];
   /** The pages that this host tells the others about: its own, those that it proposes, and those of lost hosts. */
   readonly alarms: readonly Alarm[];
+  /** The first look is over, and its message is among the pages if it needs one. */
+  readonly endsFirstLook: boolean;
 }

@@ -159,7 +159,7 @@ export class PageDelivery {
     return [...unresolvedPages.values()].filter((page) => {
       const incident = incidents.get(page.incident);
       if (incident === undefined || (isFinal(incident) && !page.outage) || incident.acknowledged !== undefined) return false;
-      return this.isDelivered(page);
+      return page.isListed !== true && this.isDelivered(page);
     });
   }
 
@@ -205,6 +205,7 @@ export class PageDelivery {
 
   /** Returns true once every channel has accepted it. */
   async #send(page: Page): Promise<boolean> {
+    if (page.isListed) return true;
     let all = true;
     const isUsuallyTold = page.outage === true || this.#options.isJob?.(page.subject) === true;
     for (const [index, channel] of this.#options.channels.entries()) {

@@ -25,16 +25,22 @@ export function openForConditions(review: Review): void {
     if (lead !== undefined) openForCondition(review, lead, effects);
 }
 
-function openForCondition(review: Review, lead: HealthCondition, effects: readonly HealthCondition[]): void {
+/** @param incident the open incident of the condition, if it has one without a page */
+export function openForCondition(
+  review: Review,
+  lead: HealthCondition,
+  effects: readonly HealthCondition[],
+  { isListed = false, incident }: { readonly isListed?: boolean; readonly incident?: string | undefined } = {},
+): void {
   const { now, wall, stamp, conditions, agentId } = review.input;
   const scope = { conditions: [lead, ...effects].map(({ id }) => id), isOutage: lead.outage === true };
   if (!review.isAgreed({ incident: lead.id, subject: lead.id, ...scope })) return;
   const turn = scope.isOutage ? CONDITION_KINDS.outage : CONDITION_KINDS.other;
-  const id = incidentId(lead.id, `${agentId}/${turn}`, stamp);
+  const id = incident ?? incidentId(lead.id, `${agentId}/${turn}`, stamp);
   const account = accountAlong(lead, conditions);
   const lastedMs = now - (episodeOf(review.memory.episodes, lead)?.since ?? now);
   const problem = sayProblem(lead, effects, conditions);
-  review.incidentChanges.push({ kind: 'open', id, condition: lead, problem, lastedMs, ...account });
+  if (incident === undefined) review.incidentChanges.push({ kind: 'open', id, condition: lead, problem, lastedMs, ...account });
   review.page(
     {
       key: `${id}/${turn}`,
@@ -42,6 +48,7 @@ function openForCondition(review: Review, lead: HealthCondition, effects: readon
       subject: lead.id,
       code: lead.code,
       next: commandFor(lead),
+      ...(isListed && { isListed }),
       ...scopeFields(scope),
       ...account,
     },

@@ -6,6 +6,7 @@
 import type { PagerInput, PagerMemory, PagerOutput } from './contract.js';
 import { correctPages } from './corrections.js';
 import { endClearedPages, endPagesOfFinishedIncidents, isOnProbation, noteCleared } from './endings.js';
+import { listFirstProblems } from './first-look.js';
 import { openForConditions, openForDecisions, openForFailures } from './openings.js';
 import { alarmsOfOthers } from './other-hosts.js';
 import { ownAlarms } from './own-alarms.js';
@@ -42,12 +43,20 @@ export function decidePages(before: PagerMemory, input: PagerInput): PagerOutput
   review.memory.episodes = followEpisodes(before.episodes, { now, conditions, alarms: open }, fresh);
   review.expected.push(...open, ...others.coming);
 
-  openForFailures(review);
+  const isFirstLook = input.isFirstLook === true && review.canPage;
+  if (!isFirstLook) openForFailures(review);
   correctPages(review, own);
-  openForConditions(review);
+  if (!isFirstLook) openForConditions(review);
+  const endsFirstLook = isFirstLook && listFirstProblems(review);
   endClearedPages(review, [...own, ...others.inherited]);
 
   const { memory, pages, incidentChanges } = review;
   const proposed = memory.proposals.values().map(({ alarm }) => alarm);
-  return { memory, pages, incidents: incidentChanges, alarms: [...ownAlarms(review), ...proposed, ...others.inherited] };
+  return {
+    memory,
+    pages,
+    incidents: incidentChanges,
+    alarms: [...ownAlarms(review), ...proposed, ...others.inherited],
+    endsFirstLook,
+  };
 }

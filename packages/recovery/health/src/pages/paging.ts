@@ -64,6 +64,8 @@ export interface Situation {
   readonly alarms: readonly Alarm[];
   /** This host's own condition, if others can page for it. While it drops out, it could not agree on one page with them. */
   readonly leftToOthers?: string | undefined;
+  /** It replaces the grace periods. */
+  readonly isDue?: (condition: HealthCondition) => boolean;
 }
 
 /**
@@ -128,7 +130,7 @@ export function duePages(episodes: Episodes, situation: Situation): readonly (re
     (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
   const causes = new Set(
     open
-      .filter((each) => isDue(each) && !isLeftToOthers(each, episodes, situation))
+      .filter((each) => (situation.isDue ?? isDue)(each) && !isLeftToOthers(each, episodes, situation))
       .map((condition) => causeOf(condition, conditions)),
   );
   return [...causes].map((cause) => {

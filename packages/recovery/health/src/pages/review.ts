@@ -75,7 +75,10 @@ export class Review {
     const earlier = this.openPages.get(draft.incident);
     const alertCode = earlier === undefined ? alertCodeOf(draft) : earlier.alertCode;
     const routed = { ...draft, alertCode, audiences: draft.audiences ?? this.#audiencesOf(draft, earlier) };
-    const page = this.#worded(routed, background);
+    // What was only listed stays so, until it becomes critical or needs a decision.
+    const isAsSevere = routed.audiences?.at(-1)?.severity === earlier?.audiences?.at(-1)?.severity;
+    const staysListed = earlier?.isListed === true && isAsSevere && background.kind !== 'approval';
+    const page = this.#worded(staysListed ? { ...routed, isListed: true } : routed, background);
     this.openPages.set(page.incident, page);
     this.pages.push(page);
   }

@@ -103,6 +103,8 @@ export interface Page {
   readonly audiences?: readonly PageAudience[] | undefined;
   /** Its only news is its audience, so it goes to the channels that have not heard of the incident. */
   readonly isWidening?: true;
+  /** The first message of a watch has named it, so it goes to no channel. Its end does. */
+  readonly isListed?: true;
   /** It does not end while its subject is in this state, although that counts as well. No channel gets this field. */
   readonly lastsWhile?: 'finished';
 }
