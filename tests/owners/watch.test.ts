@@ -181,7 +181,7 @@ it('prints a file that takes the place of the watch, and no service notices that
   expect(file).toContain('  nginx:\n    unit: nginx\n    # detect: [{ http: "http://127.0.0.1:80/" }]');
   expect(file).toContain('  shop-web:\n    container: shop/web\n');
   const before = await invocationsOf(machine);
-  await machine.run(`sed -e 's/# detect/detect/' -e '/shop-worker:/,$d' all.yaml >reknit.yaml`);
+  await machine.run(`sed -e 's/# detect/detect/' -e '/^watch:/d' -e '/shop-worker:/,$d' all.yaml >reknit.yaml`);
   expect((await machine.try('reknit apply -f reknit.yaml --data /var/lib/reknit-watch')).stderr).toContain('reknit down');
   await machine.run(`systemctl disable --now reknit-watch
     reknit unit --system >/etc/systemd/system/reknit.service; systemctl enable --now reknit`);

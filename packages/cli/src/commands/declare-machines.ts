@@ -5,7 +5,7 @@ import { INIT_DEFAULTS, parseFleetName, parseMachines, plainPath } from '@reknit
 import { Option } from 'commander';
 import type { ReknitCommand } from '../command.js';
 import { EXIT } from '../exit-codes.js';
-import { duration, whole } from '../flag-values.js';
+import { duration, repeated, whole } from '../flag-values.js';
 
 /** A member with much data may need long to start and to catch up. */
 const TIMEOUT_MAX = 24 * 3_600_000;
@@ -23,6 +23,9 @@ export function addMachines(program: ReknitCommand): void {
     .requiredOption('--hosts <list>', 'NAME=ADDRESS of each machine, separated by commas', parseMachines)
     .option('--name <name>', `the name of the cluster (default: ${name})`, parseFleetName)
     .option('--remote-commands', 'allow --fleet and --host; whoever has the secret can then run programs on every machine')
+    .option('--watch', 'let each machine watch its units and containers, as "reknit watch" does')
+    .option('--page <channel>', 'page this channel, written as for "reknit watch" (repeatable)', repeated)
+    .option('--heartbeat <url>', "call this dead man's switch every minute (repeatable)", repeated)
     .option('--insecure', 'do not use TLS; anyone on the network can then read and write')
     .option(
       '--client-port <port>',
@@ -45,6 +48,7 @@ export function addMachines(program: ReknitCommand): void {
     .examples(
       'init --remote-commands --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3',
       'init --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3,d=10.0.0.4',
+      'init --watch --page file:slack-url --remote-commands --hosts a=10.0.0.1,b=10.0.0.2',
     )
     .runs(async (dir, options) => (await import('./init.js')).init(folderOf(dir), options));
   addInstall(program);

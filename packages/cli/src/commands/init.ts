@@ -4,18 +4,21 @@ import { shellWord } from '@reknit/base';
 import { formatCount } from '@reknit/operations/common';
 import { initMachines } from '@reknit/operations/init';
 import { type InitPlan, type InitSettings, type Machine, machineFolder, sharedYamlPath } from '@reknit/operations/machines';
+import { type ChannelFlags, parseChannels } from '@reknit/operations/watch';
 import { EXIT } from '../exit-codes.js';
 import { jsonDocument } from '../output/json.js';
 import { sanitize } from '../output/sanitize.js';
 import { createTerminal } from '../output/terminal.js';
 
-export interface InitOptions extends Partial<InitSettings> {
+export interface InitOptions extends Partial<InitSettings>, ChannelFlags {
+  readonly watch?: boolean;
   readonly hosts: readonly Machine[];
   readonly json?: boolean;
 }
 
-export async function init(dir: string, { hosts, json = false, ...given }: InitOptions): Promise<number> {
-  const { plan, written, warnings } = await initMachines(dir, hosts, given);
+export async function init(dir: string, { hosts, json = false, page, heartbeat, ...given }: InitOptions): Promise<number> {
+  const pages = parseChannels({ page, heartbeat }, process.env);
+  const { plan, written, warnings } = await initMachines(dir, hosts, { ...given, pages });
   if (json) {
     const machines = hosts.map((machine) => ({
       ...machine,
@@ -31,7 +34,7 @@ export async function init(dir: string, { hosts, json = false, ...given }: InitO
   return EXIT.ok;
 }
 
-function adviceFor(dir: string, { settings, joining }: InitPlan, written: number): readonly string[] {
+function adviceFor(dir: string, { settings, joining, isWatch }: InitPlan, written: number): readonly string[] {
   if (written === 0) return ['Everything exists already, and nothing was changed. To add a machine, add it to --hosts.'];
   const file = sharedYamlPath(dir);
   const install = `reknit install${dir === 'fleet' ? '' : ` ${shellWord(dir)}`}`;
@@ -48,7 +51,9 @@ function adviceFor(dir: string, { settings, joining }: InitPlan, written: number
     `Install and start all machines over ssh:  ${install}`,
     ...(settings.remoteCommands
       ? []
-      : [`To deploy with  reknit apply --fleet , first set  fleet.remoteCommands: true  in ${file}.`]),
+      : [
+          `To ${isWatch ? 'change the watch' : 'deploy'} with  reknit apply --fleet , first set  fleet.remoteCommands: true  in ${file}.`,
+        ]),
     '',
     `The files for Prometheus and Grafana are in ${join(dir, 'monitoring')}.`,
     `Keep ${dir} safe and off the machines: it holds the secret${settings.insecure ? '' : " and the authority's key"}.`,

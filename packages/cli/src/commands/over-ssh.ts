@@ -11,6 +11,7 @@ import { exitOnSignal } from './install.js';
 export async function runOverSsh(dir: string, command: Command, kind: 'query' | 'change'): Promise<number> {
   const { file, host, follow = false, cancel, dryRun } = command.opts();
   const [name, isUnnamed] = [command.name(), command.args.length === 0];
+  if (name === 'dashboard') return await (await import('./dashboard.js')).fleetDashboard(dir, command.opts());
   if (command.parent!.name() === 'host' && isUnnamed)
     throw invalidError('this machine is not a host of the fleet', `name one:  reknit host ${name} HOST`);
   using _ = exitOnSignal('steps that have started on the hosts continue');

@@ -109,7 +109,7 @@ async function openHost(ssh: Ssh, folder: FleetFolder, dir: string, machine: Fle
 }
 
 /** Returns the named host, or the first that runs. If none runs, a stopped one still has its logs and records. */
-async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted?: string): Promise<readonly RemoteHost[]> {
+export async function chooseHost(ssh: Ssh, folder: FleetFolder, wanted?: string): Promise<readonly RemoteHost[]> {
   const stopped: RemoteHost[] = [];
   for (const machine of folder.machines.filter(({ name }) => name === (wanted ?? name))) {
     const opened = await openHost(ssh, folder, folder.dir, machine);

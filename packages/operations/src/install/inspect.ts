@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { readJson, shellWord } from '@reknit/base';
 import { decodeYaml } from '@reknit/host/components';
 import { GROWTH_RECORD, type GrowthRecord, growthRecordIn } from '../cluster/deployment/growth-record.js';
+import { ROOT_WATCH_DIRECTORY } from '../cluster/deployment/running-watch.js';
 import { type FleetFolder, type FleetMachine, IDENTITY_FILES, YAML } from './fleet-folder.js';
 import { HOMES, type Home, LOCKS, variablesOf } from './host-paths.js';
 import type { RemoteShell } from './ssh.js';
@@ -31,6 +32,8 @@ export interface HostFacts {
   readonly otherProgram: string | undefined;
   readonly otherUnit: string | undefined;
   readonly isActive: boolean;
+  /** Whether `reknit watch` runs there by itself, or will after a boot. */
+  readonly hasOwnWatch?: boolean;
   /** Whether an agent or a member runs in the data directory, with or without the unit. */
   readonly hasProcesses: boolean;
   readonly hasData: boolean;
@@ -78,6 +81,8 @@ ${Object.entries(HOMES)
 unit=/etc/systemd/system/reknit.service
 [ ! -e $unit ] || [ $unit -ef "$etc/reknit.service" ] || echo "unit $unit"
 systemctl is-active --quiet reknit && echo active
+[ -e /etc/systemd/system/multi-user.target.wants/reknit-watch.service ] && echo watch
+grep -qszx '${ROOT_WATCH_DIRECTORY}/agent/config[.]json' /proc/[0-9]*/cmdline && echo watch
 patterns="$data/agent/config.json
 --data-dir=$data/${name}"
 grep -qszxFe "$patterns" /proc/[0-9]*/cmdline && echo processes
@@ -122,6 +127,7 @@ export async function inspect(shell: RemoteShell, folder: FleetFolder, machine: 
     otherProgram: all('program')[0],
     otherUnit: all('unit')[0],
     isActive: lines.includes('active'),
+    hasOwnWatch: lines.includes('watch'),
     hasProcesses: lines.includes('processes'),
     hasData: lines.includes('data'),
     hasMemberData: lines.includes('member'),

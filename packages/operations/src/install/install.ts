@@ -8,6 +8,7 @@ import type { OnStep } from '../common/progress.js';
 import { checkFencing } from './check-fencing.js';
 import { checkLevel } from './check-level.js';
 import { checkNetwork, type PlannedHost, type Problem, problemOf } from './check-network.js';
+import { confirmWatch } from './confirm-watch.js';
 import { type ExecuteOptions, Executor } from './executor.js';
 import {
   areEquivalent,
@@ -164,7 +165,12 @@ async function carryOut(
     const advice = await new Executor(folder, hosts, options).run();
     const unsafe = options.start === false ? [] : await deployedUnsafe(hosts.map(({ host }) => host));
     const staying = options.start === false ? [] : await stayingAfterUpgrade(hosts, folder.configDir);
-    return { outcome: 'installed', problems, next: [...advice, ...unsafe, ...staying, ...adviceOn(folder, hosts, options)] };
+    const ofWatch = options.start === false ? [] : await confirmWatch(folder, hosts, options.onStep);
+    return {
+      outcome: 'installed',
+      problems,
+      next: [...advice, ...ofWatch, ...unsafe, ...staying, ...adviceOn(folder, hosts, options)],
+    };
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     const name = hosts.find(({ host }) => error instanceof HostError && error.host === host.name)?.host.name;
@@ -219,6 +225,6 @@ function adviceOn(
       ? `run  ${apply}`
       : `set  fleet.remoteCommands: true , and run this again and  ${apply}`;
   if (hosts.some(({ host, plan }) => !areEquivalent(plan.yaml ?? host.machine.facts.yaml ?? '', text)))
-    return [`The components, pages or backup in ${file} are not deployed yet: ${how}`];
+    return [`The components, pages, backup or watch in ${file} are not deployed yet: ${how}`];
   return withDeclarationOf('', text) === text ? [`To deploy a program, declare it in ${file}, and ${how}`] : [];
 }

@@ -2,8 +2,9 @@
 // interrupted and repeated. The cluster is asked through the host's own `reknit`, so the operator's machine needs no port but ssh's.
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { attempt, shellWord, utf8Encode } from '@reknit/base';
+import { attempt, parseJson, shellWord, utf8Encode } from '@reknit/base';
 import type { HealthCondition } from '@reknit/health';
+import type { PagesTest } from '@reknit/host/agent';
 import { primariesOn, whyAgentStopLoses } from '../cluster/databases/agent-stop-loss.js';
 import { warnings } from '../common/progress.js';
 import { accessScript, IS_PRIVATE, readersOf } from './file-access.js';
@@ -52,6 +53,12 @@ trap killMain EXIT
 [ "$main" = 0 ] || kill -STOP "$main"
 if agentRuns; then kill -TERM "$agent"; waitWhile agentRuns || kill -KILL "$agent"; fi`;
 
+/**
+ * What the watch finds wrong with a machine does not hold an installation back. Neither does a `revision`: an upgrade makes the
+ * fall-back of an older agent visible, while the program serves as before and somebody is paged.
+ */
+const OWN_KINDS: readonly HealthCondition['kind'][] = ['host', 'member', 'store', 'keyspace', 'backup', 'certificates', 'proxy', 'agent'];
+
 export interface Replacement {
   readonly swap?: Swap | undefined;
   readonly yaml?: string | undefined;
@@ -95,11 +102,15 @@ export class RemoteHost {
   async whyUnhealthy(): Promise<string | undefined> {
     const ended = await this.reknit(['status', '--local', '--json']);
     if (ended.code === 0) return undefined;
-    const conditions: readonly HealthCondition[] = attempt(() => JSON.parse(ended.output).conditions) ?? [];
+    const { conditions = [], watch }: { conditions?: HealthCondition[]; watch?: { found: string[] } } = Object(
+      parseJson(ended.output),
+    );
     const problems = conditions.filter(({ state }) => state !== 'ok');
-    // An upgrade makes the fall-back of an older agent visible. The program serves as before, and somebody is paged.
-    if (problems.length > 0 && problems.every(({ kind }) => kind === 'revision')) return undefined;
-    const bad = problems.map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);
+    const own = problems.filter(({ kind, name }) =>
+      kind === 'component' ? !watch?.found.includes(name) : OWN_KINDS.includes(kind),
+    );
+    if (problems.length > 0 && own.length === 0) return undefined;
+    const bad = own.map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);
     return bad.join('; ') || failureOf({ ...ended, output: 'its agent does not answer' });
   }
 
@@ -122,7 +133,16 @@ export class RemoteHost {
     const ended = await this.reknit(['apply', '-f', `${this.#folder.configDir}/${file}`, '--dry-run', '--json']);
     if (ended.code !== 0) return failureOf(ended);
     const changes: readonly { readonly component?: string; readonly kind: string }[] = JSON.parse(ended.output).changes;
-    return changes.map(({ component = 'pages or backup', kind }) => `${component} would be ${kind}`).join(', ') || undefined;
+    return (
+      changes.map(({ component = 'pages, backup or watch', kind }) => `${component} would be ${kind}`).join(', ') || undefined
+    );
+  }
+
+  /** Sends a test page from this host. Returns a text for each channel that has not accepted it. */
+  async testPages(): Promise<readonly string[]> {
+    const ended = await this.reknit(['pages', 'test', '--json']);
+    const { channels }: Partial<PagesTest> = Object(parseJson(ended.output));
+    return channels?.flatMap(({ name, accepted, reason }) => (accepted ? [] : `${name}: ${reason}`)) ?? [failureOf(ended)];
   }
 
   /** Unpacks a tarball beside the installation, and tries its Node.js and its native libraries. */

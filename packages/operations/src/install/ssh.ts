@@ -163,6 +163,11 @@ export class RemoteShell {
     };
   }
 
+  /** Connects the input and the output of the child with `host:port`, as the machine reaches that. */
+  dial(address: string): ChildProcessWithoutNullStreams {
+    return spawn('ssh', ['-W', address, ...this.#words]);
+  }
+
   /** Without a terminal sshd sends no signal, so the script watches its input. */
   #runEndless(script: string, onLine: OnLine | undefined): Promise<Ended> {
     const child = this.#spawn(`exec 3<&0; (${UNTIL_RELEASED}; kill $$) <&3 >/dev/null 2>&1 &\n${script}`);

@@ -1,7 +1,7 @@
 // Writes what each machine of a cluster needs. It replaces no file, but enters a new machine in reknit.yaml. DIR stays with the operator:
 //
 //   reknit.yaml      the file that `reknit install` and `apply --fleet` bring to all machines
-//   machines/NAME/   reknit.yaml, secret, certs/, the units and NAME.env   for /etc/reknit on that machine
+//   machines/NAME/   reknit.yaml, secret, certs/, channels/, the units and NAME.env   for /etc/reknit on that machine
 //   monitoring/      prometheus.yml, alerts.yml, grafana.json, targets/, certs/
 //   clients/root/    a certificate for etcdctl
 //   authority/       the key that signs the certificates
@@ -15,6 +15,7 @@ import { OperationError, systemReason } from '../common/operation-error.js';
 import { type Holder, issueMissing, memberHolder } from './certificates.js';
 import { type InitPlan, machineFolder, planInit, sharedYamlPath } from './plan-init.js';
 import type { InitSettings, Machine } from './settings.js';
+import type { FleetWatch } from './watch-files.js';
 
 const SECRET_PATTERNS: readonly string[] = [
   '/secret',
@@ -28,7 +29,11 @@ export interface Initialised {
   readonly warnings: readonly string[];
 }
 
-export async function initMachines(dir: string, hosts: readonly Machine[], given: Partial<InitSettings>): Promise<Initialised> {
+export async function initMachines(
+  dir: string,
+  hosts: readonly Machine[],
+  given: Partial<InitSettings> & FleetWatch,
+): Promise<Initialised> {
   const plan = planInit(dir, hosts, given);
   // The certificates come first, so that a machine gets no folder if the authority's key is missing.
   const written = plan.settings.insecure ? [] : [...(await issueMissing(dir, holdersOf(dir, hosts)))];
@@ -41,12 +46,13 @@ export async function initMachines(dir: string, hosts: readonly Machine[], given
   hideFromGit(dir, 'secrets', SECRET_PATTERNS);
   const warnings = [
     ...[...plan.files.keys()].filter(isSecret).flatMap((path) => exposedSecretWarning(path) ?? []),
-    ...sizeWarnings(hosts),
+    ...(plan.isWatch ? [] : sizeWarnings(hosts)),
   ];
   return { plan, written, warnings };
 }
 
 const isSecret = (path: string): boolean => basename(path) === 'secret';
+const isPrivate = (path: string): boolean => isSecret(path) || path.endsWith('.key');
 
 const holdersOf = (dir: string, machines: readonly Machine[]): readonly Holder[] => [
   ...machines.map(({ name, address }) => memberHolder(join(machineFolder(dir, name), 'certs'), [address])),
@@ -64,7 +70,7 @@ function writeNew(path: string, content: string | Uint8Array): boolean {
   try {
     if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) return false;
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    replaceNodeFile(path, content, { mode: isSecret(path) ? 0o600 : 0o644 });
+    replaceNodeFile(path, content, { mode: isPrivate(path) ? 0o600 : 0o644 });
     return true;
   } catch (error) {
     throw new OperationError(

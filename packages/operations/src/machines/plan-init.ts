@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@reknit/base';
+import { valuesOf } from '@reknit/config/read';
 import { AgentError, readSecret } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText, withChangedHosts } from '@reknit/host/components';
 import { lineOf } from '../cluster/layout/settings.js';
@@ -11,6 +12,7 @@ import { orElse } from '../common/files.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { type Files, monitoringFiles, reknitYaml, serviceFiles } from './machine-files.js';
 import { hostPort, INIT_DEFAULTS, type InitSettings, type Machine } from './settings.js';
+import { type FleetWatch, watchFiles } from './watch-files.js';
 
 export interface InitPlan {
   readonly settings: InitSettings;
@@ -18,6 +20,8 @@ export interface InitPlan {
   readonly files: ReadonlyMap<string, string | Uint8Array>;
   /** The machines that get a folder now, although they did not found the cluster. */
   readonly joining: readonly Machine[];
+  /** The fleet only watches its hosts, so no program depends on its store. */
+  readonly isWatch: boolean;
   /** The shared reknit.yaml with the new list of hosts, if it exists and lacks a joining machine. */
   readonly extended: string | undefined;
 }
@@ -35,7 +39,11 @@ export const sharedYamlPath = (dir: string): string => join(dir, 'reknit.yaml');
 export const yamlPath = (dir: string, name: string): string => join(machineFolder(dir, name), 'reknit.yaml');
 
 /** @throws OperationError */
-export function planInit(dir: string, machines: readonly Machine[], given: Partial<InitSettings>): InitPlan {
+export function planInit(
+  dir: string,
+  machines: readonly Machine[],
+  { watch, pages, ...given }: Partial<InitSettings> & FleetWatch,
+): InitPlan {
   const record = readRecord(dir) ?? { format: 1, settings: { ...INIT_DEFAULTS, ...given }, founders: machines };
   const { settings, founders } = record;
   refuseOtherSettings(dir, settings, given);
@@ -43,7 +51,9 @@ export function planInit(dir: string, machines: readonly Machine[], given: Parti
     throw invalidError('--client-port and --agent-port overlap', 'each also takes the next port, so leave a gap');
   const fresh = machines.filter(({ name }) => !existsSync(yamlPath(dir, name)));
   for (const machine of machines) if (!fresh.includes(machine)) refuseOtherAddress(dir, settings, machine);
-  const latest = latestYaml(dir, settings) ?? reknitYaml(settings, founders);
+  const ofWatch = watchFiles({ watch, pages }, machineFolder(dir, knownMachines(dir)[0] ?? machines[0]!.name));
+  const latest = latestYaml(dir, settings) ?? reknitYaml(settings, founders) + ofWatch.sections;
+  refuseOtherSections(dir, latest, ofWatch.sections);
   // A founder that was removed comes back as a new machine.
   const isListed = ({ name }: Machine): boolean => Object.hasOwn(parsed(latest, settings).fleet?.hosts ?? {}, name);
   const isFounding = fresh.every(isListed) && isDeepStrictEqual(agentsOf(settings, machines), agentsOf(settings, founders));
@@ -58,12 +68,23 @@ export function planInit(dir: string, machines: readonly Machine[], given: Parti
     [sharedYamlPath(dir), yaml],
     ...machines.flatMap((machine) => [
       [join(machineFolder(dir, machine.name), 'secret'), secret] as const,
-      ...within(machineFolder(dir, machine.name), { ...serviceFiles(settings, machine, file), 'reknit.yaml': yaml }),
+      ...within(machineFolder(dir, machine.name), {
+        ...serviceFiles(settings, machine, file),
+        ...ofWatch.files,
+        'reknit.yaml': yaml,
+      }),
     ]),
     ...within(join(dir, 'monitoring'), monitoringFiles(settings, machines)),
   ]);
   const joining = isFounding ? [] : fresh;
-  return { settings, files, joining, extended: joining.length === 0 ? undefined : extendedYaml(dir, settings, machines) };
+  const isWatch = file.watch !== undefined && file.components.every(({ policy }) => policy.isOwned);
+  return {
+    settings,
+    files,
+    joining,
+    isWatch,
+    extended: joining.length === 0 ? undefined : extendedYaml(dir, settings, machines),
+  };
 }
 
 function extendedYaml(dir: string, settings: InitSettings, machines: readonly Machine[]): string | undefined {
@@ -111,6 +132,17 @@ function refuseOtherSettings(dir: string, settings: InitSettings, given: Partial
     const how = key === 'insecure' ? `without ${flag}` : `with ${flag} ${settings[key]}`;
     throw invalidError(`${dir} was made ${how}`, `leave ${flag} out, or name another directory for another cluster`);
   }
+}
+
+/** The same flags may be given again, to add a machine. `watch:` may have got settings since. */
+function refuseOtherSections(dir: string, yaml: string, sections: string): void {
+  const [present, asked] = [Object(valuesOf(yaml)), Object(valuesOf(sections))];
+  const lacksWatch = asked.watch === true && !present.watch;
+  if (!lacksWatch && (asked.pages === undefined || isDeepStrictEqual(asked.pages, present.pages))) return;
+  throw invalidError(
+    `${dir} was made ${lacksWatch ? 'without --watch' : 'with other channels'}`,
+    `leave that out, write  ${lacksWatch ? 'watch: true' : 'pages:'}  in ${sharedYamlPath(dir)}, and run  reknit apply --fleet`,
+  );
 }
 
 function refuseOtherAddress(dir: string, settings: InitSettings, machine: Machine): void {

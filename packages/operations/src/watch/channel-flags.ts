@@ -34,7 +34,7 @@ const FORMATS: readonly (readonly [RegExp, PageFormatName])[] = [
 function sourceOf(flag: string, text: string, environment: Environment): ValueSource {
   const [, kind, name = ''] = /^(file|env):(.+)$/.exec(text) ?? [];
   if (kind === undefined) return text;
-  if (kind === 'file') return { file: resolve(name) };
+  if (kind === 'file') return { file: name.includes('://') ? name : resolve(name) };
   if (!/^[A-Za-z_]\w*$/.test(name))
     throw invalidError(`${flag} has no name after env:`, 'write the name of a variable, without $');
   const value = environment[name]?.trim();

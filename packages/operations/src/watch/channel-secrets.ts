@@ -34,7 +34,8 @@ export function planSecretFiles(given: readonly PageSpec[], folder: string): Sec
   const files = new Map<string, string>();
   const specs = withSources(given, (source, field) => {
     if (typeof source !== 'string') return source;
-    const name = field === 'secret' || field === 'password' ? field : new URL(source).hostname.replace(/[^\w.-]/g, '');
+    const name =
+      field === 'secret' || field === 'password' ? field : URL.parse(source)?.hostname.replace(/[^\w.-]/g, '') || field;
     for (let count = 1; ; count++) {
       const file = join(folder, `${name}${count === 1 ? '' : `-${count}`}.key`);
       const content = files.get(file) ?? attempt(() => readFileSync(file, 'utf8'));

@@ -4,7 +4,7 @@ import type { DashboardLogin } from '@reknit/host/agent';
 import type { ClusterChoice } from '../deployment/find-cluster.js';
 import { askAgent } from './agent-request.js';
 
-interface DashboardLink extends DashboardLogin {
+export interface DashboardLink extends DashboardLogin {
   /** The token is in its fragment, which browsers send neither to a server nor in a `Referer`. */
   readonly link: string;
 }

@@ -1,0 +1,90 @@
+// The watch on two machines, which an operator installs over ssh from a third.
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { SOON } from './deployment.js';
+import { Machine } from './machine.js';
+import { connect, DESK_ADDRESS, TARBALL } from './network.js';
+import { pagesOn, receivedOn, startReceiver } from './receiver.js';
+
+const BROKEN = '[Service]\nExecStart=tail -f /etc/mailer.conf\n[Install]\nWantedBy=multi-user.target';
+const BREAK_NGINX = 'echo "lisen 80;" >/etc/nginx/conf.d/typo.conf; ! systemctl restart nginx';
+const LATER = { ...SOON, timeout: 120_000 };
+
+let desk: Machine;
+let a: Machine;
+let b: Machine;
+const said = async (script: string): Promise<string> => (await desk.try(`exec 2>&1; ${script}`)).stdout;
+const headlines = async (): Promise<readonly string[]> => (await pagesOn(desk)).map((text) => text.split('\n')[0]!);
+const isPaged = (pattern: RegExp): Promise<void> =>
+  vi.waitFor(async () => expect(await headlines()).toContainEqual(expect.stringMatching(pattern)), LATER);
+
+beforeAll(async () => {
+  [desk, a, b] = await Promise.all([
+    Machine.boot(),
+    Machine.boot({ services: ['nginx'] }),
+    Machine.boot({ services: ['nginx'] }),
+  ]);
+  await connect(desk, [a, b]);
+  await startReceiver(desk);
+  for (const host of [a, b]) await host.run('cat >/etc/systemd/system/mailer.service; systemctl enable --now mailer', BROKEN);
+}, 600_000);
+afterAll(() => Promise.all([desk, a, b].map((machine) => machine.stop())));
+
+it('installs with two commands beside broken services, and lists those of both hosts in one message', async () => {
+  const output =
+    await desk.run(`reknit init --watch --page http://${DESK_ADDRESS}:9900/hunter2 --remote-commands --hosts a=10.0.0.1,b=10.0.0.2
+    reknit install --tarball ${TARBALL}`);
+  expect(output).toContain('installed and healthy: a, b');
+  expect((await receivedOn(desk)).filter(({ test }) => test)).toHaveLength(2);
+  await isPaged(/broken already/);
+  expect(await pagesOn(desk)).toEqual([expect.stringMatching(/- mailer-on-a is down.*\n- mailer-on-b is down/)]);
+  expect(await desk.run('cat fleet/reknit.yaml')).not.toContain('hunter2');
+}, 300_000);
+
+it('shows both hosts in one status and one dashboard, and pages a failure once', async () => {
+  await b.run(BREAK_NGINX);
+  await isPaged(/^nginx-on-b is down: .*typo\.conf/);
+  expect(await said('reknit status')).toMatch(/nginx-on-b.*typo\.conf/s);
+  expect(await said('reknit logs nginx-on-b')).toContain('unknown directive "lisen"');
+  const overview = await desk.run(`set -m; reknit dashboard >link 2>&1 & until grep -q tunnel link; do kill -0 $!; sleep 0.2; done
+    link=$(grep -o 'http://.*' link); curl -fsS -H "Authorization: Bearer \${link#*token=}" "\${link%#*}api/overview"; kill -INT $!; wait $!`);
+  for (const name of ['nginx-on-a', 'nginx-on-b']) expect(overview).toContain(name);
+  await b.run('rm /etc/nginx/conf.d/typo.conf; systemctl start nginx');
+  await isPaged(/^resolved: nginx-on-b/);
+  expect(await headlines()).toHaveLength(3);
+}, 300_000);
+
+it('ignores a service on all hosts through the file', async () => {
+  await desk.run(`sed -i 's/^watch: true/watch: { ignore: [mailer] }/' fleet/reknit.yaml; reknit apply --fleet`);
+  await vi.waitFor(() => desk.run('reknit status'), SOON);
+  await vi.waitFor(async () => expect(await headlines()).toHaveLength(5), SOON);
+}, 300_000);
+
+it.each([
+  ['a', 'to1', 'b'],
+  ['b', 'to2', 'a'],
+])(
+  'pages the loss of host %s once, and then a failure on the host that is left',
+  async (lost, cable, left) => {
+    const [before, machine] = [(await headlines()).length, left === 'a' ? a : b];
+    const news = async (): Promise<readonly string[]> => (await headlines()).slice(before);
+    const ofHost = expect.stringContaining(`host ${lost} is down`);
+    const [frozen, thawed] = ['STOP', 'CONT'].map((signal) => `systemctl kill -s ${signal} reknit`);
+    // A machine that has died sends nothing.
+    await (left === 'a' ? b : a).run(frozen!);
+    await desk.run(`ip link set ${cable} down`);
+    await vi.waitFor(async () => expect(await news()).toEqual([ofHost]), LATER);
+    await machine.run(BREAK_NGINX);
+    await vi.waitFor(
+      async () => expect(await news()).toEqual([ofHost, expect.stringMatching(`^nginx-on-${left} is down`)]),
+      SOON,
+    );
+    await desk.run(`ip link set ${cable} up`);
+    await (left === 'a' ? b : a).run(thawed!);
+    await machine.run('rm /etc/nginx/conf.d/typo.conf; systemctl start nginx');
+    await vi.waitFor(
+      async () => expect((await news()).slice(2)).toEqual(Array(2).fill(expect.stringMatching(/^resolved/))),
+      LATER,
+    );
+  },
+  300_000,
+);
