@@ -8,6 +8,7 @@ import { Icon, type IconName } from './parts/icon.js';
 import { componentLink, type Route } from './route.js';
 import { recall, remember } from './settings.js';
 import type { Text } from './text/chinese.js';
+import { loadTranslations } from './text/coded.js';
 import { agentTime, clock } from './text/format.js';
 import { CONDITIONS } from './text/states.js';
 import { language, setLanguage, t } from './text/translate.js';
@@ -40,7 +41,7 @@ export function Preferences({ theme, onLanguage }: { theme: Theme; onLanguage: (
   const other = language() === 'en' ? 'zh-CN' : 'en';
   const switchLanguage = (): void => {
     setLanguage(other);
-    onLanguage();
+    void loadTranslations().then(onLanguage);
   };
   return (
     <>

@@ -1,9 +1,10 @@
 import { joined, say, TEXTS } from '@reknit/base/codes';
 import { expect, test, vi } from 'vitest';
 import { CHINESE_CODES } from '../src/text/chinese-codes.js';
-import { translated } from '../src/text/coded.js';
+import { loadTranslations, translated } from '../src/text/coded.js';
 
 vi.hoisted(() => vi.stubGlobal('navigator', { language: 'zh-CN' }));
+await loadTranslations();
 
 test('every code has a Chinese text with the same placeholders', () => {
   const placeholders = (text: string) => new Set(text.match(/\{\w+\}/g));

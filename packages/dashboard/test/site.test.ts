@@ -11,9 +11,12 @@ const read = (file: string): string => readFileSync(join(site, file), 'utf8');
 
 beforeAll(() => void build());
 
-test('all files together are at most 100 kB compressed', () => {
-  expect(readdirSync(site)).toEqual(expect.arrayContaining(['index.html', 'app.js', 'app.css']));
-  expect(readdirSync(site).reduce((bytes, file) => bytes + gzipSync(read(file)).length, 0)).toBeLessThanOrEqual(100_000);
+test('the page is at most 100 kB compressed, and Chinese adds at most 40 kB', () => {
+  const page = ['app.css', 'app.js', 'icon.svg', 'index.html'];
+  const bytesOf = (files: string[]) => files.reduce((bytes, file) => bytes + gzipSync(read(file)).length, 0);
+  expect(readdirSync(site).sort()).toEqual([...page, 'chinese-codes.js'].sort());
+  expect(bytesOf(page)).toBeLessThanOrEqual(100_000);
+  expect(bytesOf(['chinese-codes.js'])).toBeLessThanOrEqual(40_000);
 });
 
 test('the page names only its own files, and has no inline script or style', () => {

@@ -1,4 +1,4 @@
-// The Chinese text of every code. The site gets it in a shorter form; see scripts/package/sites.mjs.
+// The Chinese text of every code. Only a Chinese reader's browser loads this file.
 import type { MessageCode } from '@reknit/base/codes';
 import { CAUSES } from './codes/causes.js';
 import { CLIENTS } from './codes/clients.js';
