@@ -1,5 +1,7 @@
 // Runs a simulated world whose processes use promises, and some of them files and zlib. All that an event has begun is finished before
 // the next event runs, so such work takes no virtual time and a seed replays.
+import files from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { setImmediate as nextTurn, setTimeout as realSleep } from 'node:timers/promises';
 import { Gunzip, Gzip } from 'node:zlib';
 import type { Millis } from '@reknit/base';
@@ -21,7 +23,7 @@ export class VirtualTime {
 
   constructor(world: World) {
     this.#world = world;
-    watchZlib();
+    watchUnlistedWork();
   }
 
   /** Says that the current event may begin work outside the simulation. */
@@ -70,7 +72,7 @@ export class VirtualTime {
       let left = EVENTS_PER_TURN;
       const queue = (): void => process.nextTick(step);
       const step = (): void => {
-        if (isDone() || this.#hasRealWork || left-- === 0) return resolve(true);
+        if (isDone() || this.#hasRealWork || wholeFiles > 0 || left-- === 0) return resolve(true);
         try {
           if (this.#failure !== undefined) throw this.#failure;
           if (!this.#world.step()) throw new Error('the work waits for something that never happens');
@@ -94,15 +96,31 @@ export class VirtualTime {
 
 const SETTLED = Promise.resolve();
 
-const areFilesBusy = (): boolean => process.getActiveResourcesInfo().some((kind) => REAL_WORK.test(kind));
+const areFilesBusy = (): boolean => wholeFiles > 0 || process.getActiveResourcesInfo().some((kind) => REAL_WORK.test(kind));
 
-/** Node lists its file requests, but not the streams that have a chunk in the thread pool. */
+/** The streams that have a chunk in the thread pool. */
 const transforming: Set<Gzip> = new Set();
-let isZlibWatched = false;
+/** The number of calls that are reading or writing a whole file. */
+let wholeFiles = 0;
+let isWatching = false;
+
+/** Node lists most of its file requests as active resources, but not these. */
+function watchUnlistedWork(): void {
+  if (isWatching) return;
+  isWatching = true;
+  watchZlib();
+  for (const name of ['readFile', 'writeFile', 'appendFile'] as const) {
+    const call = files[name] as (...args: unknown[]) => Promise<unknown>;
+    const counted = (...args: unknown[]): Promise<unknown> => {
+      wholeFiles++;
+      return call(...args).finally(() => wholeFiles--);
+    };
+    Object.assign(files, { [name]: counted });
+  }
+  syncBuiltinESMExports();
+}
 
 function watchZlib(): void {
-  if (isZlibWatched) return;
-  isZlibWatched = true;
   for (const { prototype } of [Gzip, Gunzip]) {
     const transform = prototype._transform;
     prototype._transform = function (this: Gzip, chunk, encoding, done) {
