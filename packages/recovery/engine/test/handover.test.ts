@@ -7,7 +7,7 @@ test('a stop fails to move a program with one host, but not a proxy that every h
     runtime: { random: { bytes: () => new Uint8Array(8) } },
     supervisors: new Map(),
     isPlannedDown: () => true,
-    policy: (subject) => ({ group: subject.slice(0, -2) }),
+    policy: (subject) => ({ group: subject.slice(0, -2), isFront: subject === 'db-proxy-3' }),
     role: () => ({}),
     places: { isMovable: () => false },
   };

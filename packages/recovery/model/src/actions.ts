@@ -129,6 +129,8 @@ export interface Policy {
   readonly replication?: ReplicationSettings;
   /** An owner such as systemd or Docker runs it: see owner.ts. */
   readonly isOwned?: true;
+  /** It is a proxy or a sentinel that Reknit adds on every host, for the clients on that host. */
+  readonly isFront?: true;
   /** Names its declaration. It moves only to a host that states the same digest, or none. */
   readonly digest?: string;
 }

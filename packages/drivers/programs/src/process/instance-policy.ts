@@ -29,7 +29,8 @@ function buildPolicy(component: ProcessComponent, { place, instance }: ManagedIn
   const { hosts = [], ...declared } = newest;
   // Its clients and its proxy know only its present port.
   const own = { silenceMs: toleratedSilence(instance.detect), notByDefault: ['relocate'] } as const;
-  const policy = { ...declared, ...own, ...(hooks.length === 0 ? {} : { hooks }), ...(replication && { replication }) };
+  const front = isFront(component) && ({ isFront: true } as const);
+  const policy = { ...declared, ...own, ...front, ...(hooks.length === 0 ? {} : { hooks }), ...(replication && { replication }) };
   // The instances are spread over the component's hosts in turn.
   const first = (place.instance - 1) % Math.max(1, hosts.length);
   return hosts.length === 0 ? policy : { ...policy, hosts: [...hosts.slice(first), ...hosts.slice(0, first)] };

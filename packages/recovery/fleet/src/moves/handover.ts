@@ -10,7 +10,7 @@ import { activeMove, ownerOf } from '../placement/place.js';
 import { decisionsOn } from './decisions.js';
 import { failuresOf } from './plan.js';
 import { offer } from './source.js';
-import { FRONT_STAYS, isFront, type MoveStep } from './steps.js';
+import { FRONT_STAYS, type MoveStep } from './steps.js';
 import type { MoveParts, Turn } from './turn.js';
 
 type Stage = 'running' | 'stopped';
@@ -117,11 +117,10 @@ export class Handover {
   /** Returns the host that this stop has moved each instance to, and why the others stay. */
   outcomes(): readonly MoveStep[] {
     const { context, book, host: from } = this.#parts;
-    const hosts = this.#parts.hosts();
     return context.driver.subjects.flatMap((subject): readonly MoveStep[] => {
       const detail = this.whyStranded(subject);
       const { move } = book.get(subject)?.place ?? {};
-      if (detail !== undefined && isFront(context.policy(subject).group, { hosts })) return [{ subject, from, ...FRONT_STAYS }];
+      if (this.#request !== undefined && context.policy(subject).isFront) return [{ subject, from, ...FRONT_STAYS }];
       if (detail !== undefined) return [{ subject, from, state: 'failed', detail }];
       if (move === undefined || move.id !== this.#request?.id || move.phase !== 'done') return [];
       return [{ subject, from, to: move.to, state: 'moved', detail: 'it is handed over' }];
@@ -160,11 +159,11 @@ export class Handover {
     }
   }
 
-  /** Members and replicas have peers that serve in their place, and what is only observed goes on by itself. */
+  /** Members, replicas and proxies have peers that serve in their place, and what is only observed goes on by itself. */
   #shouldRun(subject: string): boolean {
     const { context } = this.#parts;
-    const { oneShot, replication, isOwned } = context.policy(subject);
-    if (isOwned) return false;
+    const { oneShot, replication, isOwned, isFront } = context.policy(subject);
+    if (isOwned || isFront) return false;
     const hasPeers = context.role(subject).servesStore || (replication?.peers.length ?? 0) > 1;
     return oneShot !== true && !hasPeers && !this.#kept.has(subject) && context.driver.observed(subject) === undefined;
   }

@@ -118,7 +118,7 @@ function ofUnmovable({ subject, from }: Origin, request: MoveRequest, fleet: Fle
 export const FRONT_STAYS: Pick<MoveStep, 'state' | 'detail'> = { state: 'stays', detail: 'every host has one' };
 
 /** Whether this is a proxy or a sentinel that Reknit adds. Only those have no digest, and so are not among the declared components. */
-export const isFront = (name: string | undefined, { hosts }: Pick<FleetView, 'hosts'>): boolean =>
+const isFront = (name: string | undefined, { hosts }: Pick<FleetView, 'hosts'>): boolean =>
   /-(proxy|sentinel)$/.test(name ?? '') &&
   !hosts.some(({ report }) => report?.declaration?.components.some((each) => each.name === name));
 
