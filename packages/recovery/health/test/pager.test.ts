@@ -22,13 +22,23 @@ const BOOT = { process: { pid: 1, startTime: 1 }, bootId: 'boot', incarnation: '
 const REPAIRED = { at: 1, by: 'operator', boot: BOOT } as const;
 const RESOLVED = enter(enter(ESCALATED, { kind: 'verifying', ...REPAIRED }), { kind: 'resolved', ...REPAIRED });
 
-function agentWith(entries: readonly JournalEntry[] = []) {
+function agentWith(entries: readonly JournalEntry[] = [], hostsAt: (now: number) => PagerInput['hosts'] = () => []) {
   let [journal, memory, now] = [emptyMemory(), BLANK_PAGER_MEMORY, 1000];
   const note = (...lines: readonly JournalEntry[]): void => {
     for (const line of lines) remember(journal, line);
   };
   const inputOf = (condition: HealthCondition, needs: readonly Need[]): PagerInput => ({
-    ...{ now, wall: now, stamp: now, conditions: [condition], needs, host: 'a', agentId: 'a', hosts: [], channels: [{}] },
+    ...{
+      now,
+      wall: now,
+      stamp: now,
+      conditions: [condition],
+      needs,
+      host: 'a',
+      agentId: 'a',
+      hosts: hostsAt(now),
+      channels: [{}],
+    },
     ...{ openPages: journal.unresolvedPages, usedKeys: journal.pageKeys, incidents: journal.incidents },
     ...{ isDelivered: () => true, latenessMs: 0, isStopping: false },
     subjects: {
@@ -157,6 +167,25 @@ it('follows a page that reported no outage with its cause only while the program
       .during(5, { ...condition, rootCause: DISK })
       .map(({ key }) => key);
   expect([keysAt(DOWN), keysAt(DEGRADED)]).toEqual([[], ['n1-x/confirmed-cause']]);
+});
+
+describe('the page of a host that is cut off', () => {
+  const alarm = { incident: 'of-b', subject: 'component/db', conditions: ['component/db'], isOutage: true, stage: 'sent' };
+  const cutOffAt = (second: number) =>
+    agentWith([], (now) => [
+      { name: 'b', ageMs: Math.max(0, now - second * 1000), report: { subjects: [], alarms: [alarm], canPage: true } },
+    ]);
+
+  it('covers a relapse while that host must still have it open', () => {
+    const { during } = cutOffAt(21);
+    expect([...during(20, DOWN), ...during(2, OK), ...during(60, DOWN)]).toEqual([]);
+  });
+
+  it('does not cover a relapse if that host may have resolved it after its last report', () => {
+    const { during } = cutOffAt(24);
+    expect([...during(20, DOWN), ...during(6, OK), ...during(20, DOWN)]).toMatchObject([{ host: 'a', outage: true }]);
+    expect(during(10, OK).map(({ incident }) => incident)).toContain('of-b');
+  });
 });
 
 describe('the journal of version 0.7.0', () => {

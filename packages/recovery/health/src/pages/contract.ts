@@ -112,6 +112,8 @@ export interface PagerMemory {
   readonly proposals: ReadonlyMap<string, Proposal>;
   /** Since when the condition of a page has been gone. */
   readonly clearedSince: ReadonlyMap<string, Millis>;
+  /** When the condition of a page was last seen to have been gone for long enough to end it. */
+  readonly settledAt: ReadonlyMap<string, Millis>;
   /** When another page last covered a need. */
   readonly coveredAt: ReadonlyMap<string, Millis>;
   /** The kept copies of a database that the pages have named. */

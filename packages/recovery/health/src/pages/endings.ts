@@ -20,6 +20,8 @@ const ALARMS_KNOWN_MS: Millis = 1000;
 /** An overload or a leak needs time to build up again. */
 const RECURRING_MS: Millis = 120_000;
 const UNEXPLAINED_MS: Millis = 30_000;
+/** Another host may see a recovery this much earlier. */
+const VIEWS_DIFFER_MS: Millis = 1500;
 
 export function endPagesOfFinishedIncidents(review: Review): void {
   const { now, hosts } = review.input;
@@ -71,6 +73,19 @@ export function noteCleared({ before, memory, input, otherHosts }: Review, alarm
   const isComplete = otherHosts.every(isReporting);
   const cleared = alarms.filter((alarm) => isCleared(alarm, input.conditions, isComplete));
   memory.clearedSince = new Map(cleared.map(({ incident }) => [incident, before.clearedSince.get(incident) ?? input.now]));
+  memory.settledAt = new Map(
+    alarms.flatMap(({ incident }) => {
+      const goneMs = input.now - (memory.clearedSince.get(incident) ?? input.now);
+      const at = goneMs >= SETTLED_MS - VIEWS_DIFFER_MS ? input.now : before.settledAt.get(incident);
+      return at === undefined ? [] : [[incident, at] as const];
+    }),
+  );
+}
+
+/** A host that is cut off still ends its pages. So one that was due to end after its last report holds back no other page. */
+export function mayHaveEnded({ input, memory, otherHosts }: Review, { incident, of }: Alarm): boolean {
+  const [settledAt, ageMs] = [memory.settledAt.get(incident), otherHosts.find(({ name }) => name === of)?.ageMs];
+  return settledAt !== undefined && ageMs !== undefined && settledAt >= input.now - ageMs;
 }
 
 const clearedMs = ({ input: { now }, memory }: Review, { incident }: Alarm): Millis =>

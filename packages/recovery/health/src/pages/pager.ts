@@ -5,7 +5,7 @@
 // it a moment later, unless a host that goes first has proposed one too.
 import type { PagerInput, PagerMemory, PagerOutput } from './contract.js';
 import { correctPages } from './corrections.js';
-import { endClearedPages, endPagesOfFinishedIncidents, isOnProbation, noteCleared } from './endings.js';
+import { endClearedPages, endPagesOfFinishedIncidents, isOnProbation, mayHaveEnded, noteCleared } from './endings.js';
 import { listFirstProblems } from './first-look.js';
 import { openForConditions, openForDecisions, openForFailures } from './openings.js';
 import { alarmsOfOthers } from './other-hosts.js';
@@ -20,6 +20,7 @@ export const BLANK_PAGER_MEMORY: PagerMemory = {
   open: [],
   proposals: new Map(),
   clearedSince: new Map(),
+  settledAt: new Map(),
   coveredAt: new Map(),
   keptTold: new Map(),
   sendingSince: new Map(),
@@ -37,7 +38,7 @@ export function decidePages(before: PagerMemory, input: PagerInput): PagerOutput
   const own = ownAlarms(review);
   const others = alarmsOfOthers(review);
   noteCleared(review, [...own, ...others.open]);
-  const open = [...own, ...others.open].filter((alarm) => !isOnProbation(review, alarm));
+  const open = [...own, ...others.open].filter((alarm) => !isOnProbation(review, alarm) && !mayHaveEnded(review, alarm));
   const fresh = open.filter(({ incident }) => !before.open.some((known) => known.incident === incident));
   review.memory.open = open;
   review.memory.episodes = followEpisodes(before.episodes, { now, conditions, alarms: open }, fresh);
