@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { conditionOf } from '../src/conditions/condition.js';
-import { AFTER_CAUSE_MS, duePages, followEpisodes } from '../src/pages/paging.js';
+import { AFTER_CAUSE_MS, covers, duePages, followEpisodes } from '../src/pages/paging.js';
 
 it('a service that a page has named gets its time to recover, although the store was back at the next look', () => {
   const down = { state: 'down', reason: '', evidenceAt: 0, outage: true } as const;
@@ -17,4 +17,26 @@ it('a service that a page has named gets its time to recover, although the store
   episodes = followEpisodes(episodes, { now: 10_500, conditions, alarms }, alarms);
   const dueAt = (now: number) => duePages(episodes, { now, conditions, alarms }).map(([lead]) => lead.id);
   expect([dueAt(10_500), dueAt(10_500 + AFTER_CAUSE_MS)]).toEqual([[], ['component/web']]);
+});
+
+it('the page of one link of a chain covers the links that go down with it, but no database and no later outage', () => {
+  const link = (name: string, callee: string | undefined, fields: object = {}) => ({
+    ...conditionOf('component', name, { state: 'down', reason: '', evidenceAt: 0, outage: true, since: 0 }),
+    ...(callee !== undefined && { calls: [callee], causedBy: `component/${callee}` }),
+    ...fields,
+  });
+  const alarm = {
+    incident: 'i',
+    subject: 'component/edge',
+    conditions: ['component/edge'],
+    isOutage: true,
+    stage: 'sent',
+  } as const;
+  const coveredWith = (ofLast: object) => {
+    const all = [link('edge', 'api'), link('api', 'orders'), link('orders', undefined, ofLast)];
+    return all.filter((each) => covers(alarm, each, all)).map(({ name }) => name);
+  };
+  expect(coveredWith({})).toEqual(['edge', 'api', 'orders']);
+  expect(coveredWith({ roles: [] })).toEqual(['edge', 'api']);
+  expect(coveredWith({ since: 60_000 })).toEqual(['edge', 'api']);
 });

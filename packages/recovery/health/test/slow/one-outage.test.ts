@@ -88,6 +88,18 @@ it('sends no second page for an error that the first one quotes', async () => {
   expect(pages).toHaveLength(1);
 });
 
+it('sends no third page for a guess about the error that the second has told', async () => {
+  const { fail, seen, pass, pages } = await observedSite();
+  fail('n1');
+  await pass(15);
+  seen.set('n1', [LOGGED]);
+  for (const cause of [errorCause('KeyError: rates'), SCHEMA]) {
+    fail('n1', cause);
+    await pass(60);
+  }
+  expect(pages.map(({ rootCause }) => rootCause?.name)).toEqual([undefined, 'new-error']);
+});
+
 it('calls another cause a correction, and does not replace a known cause by a mere error', async () => {
   const { fail, pass, pages } = await observedSite();
   const chain = ['n1', 'n3'].map((subject) => ({ subject, component: subject, host: 'a', text: '', confidence: 'likely' }));
