@@ -41,6 +41,12 @@ test('a page with only the type of a new error, and without the change, tells le
   ]);
 });
 
+test('the month in a time stamp counts neither for nor against a page', () => {
+  const baseline = { errors: [['91:M 05 Jan 2027 12:33:25.766 # Background saving error']], hasChange: false };
+  expect(omissionsIn({ text: 'Background saving error' }, 0, baseline)).toEqual([]);
+  expect(omissionsIn({ text: '640:C 05 Jan 2027 12:33:25.686 # error while saving' }, 0, baseline)).toHaveLength(1);
+});
+
 test('no recorded error is confirmed on a system on which nothing is wrong', () => {
   const sound = RECORDINGS.find(({ name }) => name === 'error-in-url')!.facts;
   for (const { name, facts } of RECORDINGS) {
@@ -81,6 +87,19 @@ test('a dependency on another host is named beside its own address, but not besi
   const blamedWith = (...declared: readonly string[]) =>
     findRootCause({ ...facts, errors, peers: [], dependencies, traffic: { declared } } as unknown as CauseFacts)?.blamed?.name;
   expect([blamedWith('10.0.0.3:9020'), blamedWith('10.0.0.3:9020', 'pay.example:443')]).toEqual(['auth', undefined]);
+});
+
+test.each([
+  ['unit-failed', 'it needs vpn, which has failed'],
+  ['unit-ended', 'it needs vpn, which has become inactive by itself'],
+  ['namespace-gone', 'it shares the network namespace of vpn, which does not run'],
+  ['namespace-replaced', 'it is cut off, because it shares the network namespace of vpn, which has restarted'],
+] as const)("an owner's record of the kind %s goes before the errors that follow from it", (kind, summary) => {
+  const binding = { kind, name: 'vpn', namespace: 'network', command: 'look' } as const;
+  for (const { name, facts } of RECORDINGS.filter(({ name }) =>
+    ['nginx-upstream-gone', 'go-client-timeout', 'node-health-body'].includes(name),
+  ))
+    expect(findRootCause({ ...facts, binding }), name).toMatchObject({ name: 'bound-service', summary });
 });
 
 test('no two causes share a name or a precedence', () => {

@@ -6,6 +6,8 @@ const END_LINES = 20;
 /** A page shortens a long line, and hides the values of variables. */
 const WORDS_MAX = 24;
 const WORDS_SHARE_MIN = 0.7;
+/** These belong to the time stamp of a line, which tells nothing of the error. */
+const CALENDAR = /\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec|Mon|Tue|Wed|Thu|Fri|Sat|Sun|UTC|GMT)\b/g;
 const ERROR = /error\b|exception\b|\b(?:fatal|panic|emerg|crit|alert)\b/i;
 
 /** What a person knows who has read the end of the logs, and has asked what was changed. */
@@ -16,7 +18,7 @@ export interface Baseline {
 }
 
 const wordsOf = (text: string): readonly string[] =>
-  text.match(/(?<![\w/.-])[a-z][a-z_]{2,}(?![\w/-])|(?<=\.)[A-Z][a-zA-Z]+/gi) ?? [];
+  text.replace(CALENDAR, '').match(/(?<![\w/.-])[a-z][a-z_]{2,}(?![\w/-])|(?<=\.)[A-Z][a-zA-Z]+/gi) ?? [];
 
 /** Returns the last lines in the logs of a component's instances below this directory. */
 export function readLogs(directory: string, component: string, lines: number = END_LINES): readonly string[] {

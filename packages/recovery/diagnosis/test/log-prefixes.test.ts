@@ -27,6 +27,7 @@ test.each(['INFO [12] ready', 'WARN [12] slow', 'ERROR [12] failed', 'OOM killed
 
 test.each([
   ['[2027-01-10 01:47:54 +0000] [15762] [WARNING] Worker failed', '[WARNING] Worker failed'],
+  ['91:M 10 Jan 2027 01:47:54.766 # Background saving error', 'Background saving error'],
   ['2027-01-10 01:47:54.123 GMT [9233] FATAL:  no space', 'FATAL:  no space'],
   ['2027/01/10 01:47:54 [error] 29#29: *7 connect() failed, server: , upstream: "x"', '[error] connect() failed, upstream: "x"'],
   [

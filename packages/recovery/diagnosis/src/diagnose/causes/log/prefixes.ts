@@ -8,6 +8,8 @@ const TIMESTAMP =
   /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T]|\d\d[-/]\w{3}[-/]\d{4}[ :]|(?:\w{3} )?\w{3} [ \d]\d )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: [\w/+:-]{1,32}\]|\]| (?:UTC|GMT|[+-]\d\d:?\d\d|[A-Z]{2,3}T(?= \[\d+\]))(?= ))? +/;
 /** The process id of PostgreSQL and gunicorn. */
 const PROCESS = /^\[\d+\]:? +/;
+/** Redis writes its process id and role before the time, and a sign for the level after it. */
+const OF_REDIS = /^\d+:[MSCX] \d\d \w{3} \d{4} \d\d:\d\d:\d\d\.\d{3} [.*#-] /;
 /** nginx numbers the process, the thread and the connection, and names a server even if that has no name. */
 const OF_NGINX = /(?<=^\[\w{4,6}\] )\d+#\d+: (?:\*\d+ )?|, server: (?=,|$)/g;
 /** nginx and Apache quote what a FastCGI application has written to its standard error. */
@@ -19,5 +21,5 @@ export const withoutTimestamp = (line: string): string => line.replace(TIMESTAMP
 /** Returns the words of the program that has failed, with their level. */
 export function messageIn(line: string): string {
   if (RELAY_START.test(line)) return line.replace(RELAY_START, '').replace(RELAY_END, '');
-  return withoutTimestamp(line).replace(PROCESS, '').replace(OF_NGINX, '');
+  return withoutTimestamp(line).replace(PROCESS, '').replace(OF_REDIS, '').replace(OF_NGINX, '');
 }
