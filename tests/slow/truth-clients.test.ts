@@ -3,8 +3,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Paths } from '../../packages/drivers/proxy/src/paths.js';
 import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
-import { findFailingSpan } from '../truth/judge-clients.js';
+import { findFailingSpan, judgeClients } from '../truth/judge-clients.js';
 import { flapsOf } from '../truth/plan.js';
+import { Timeline } from '../truth/timeline.js';
 import { runVirtual } from '../truth/virtual/index.js';
 import { type Deployment, fleetOn, type History, HOSTS, type Host, type Plan, type Step } from '../truth/world.js';
 
@@ -95,4 +96,20 @@ test('a keyspace is not called down because one member has lost its link to a le
   ]);
   const { statuses } = expectVerdict(await run({ ...fleetOn('members'), workload: 'keyspaces' }, steps));
   expect(JSON.stringify(statuses)).toContain('keyspace.replicas-missing');
+});
+
+test('the requests that fail before a client is first served do not count against the pages', () => {
+  const failsAt = (second: number): boolean => second % 40 < 11;
+  const kindsWith = (beginning: number): string[] =>
+    judgeClients(
+      new Timeline({
+        ...DATABASE,
+        ...{ steps: [], samples: [], statuses: [], restores: [], pages: [] },
+        requests: Array.from({ length: 131 - beginning }, (_, at) => at + beginning).map((second) => ({
+          ...{ host: 'a', component: 'db', from: second * 1000, to: second * 1000 },
+          isServed: second < 0 || !failsAt(second),
+        })),
+      }),
+    ).map(({ kind }) => kind);
+  expect([kindsWith(0), kindsWith(-1)]).toEqual([[], ['unpaged-clients']]);
 });

@@ -69,7 +69,10 @@ export function findFailingSpan(requests: readonly Request[], counts: (span: Spa
 
 function judgeFailures(timeline: Timeline, host: Host, component: Component): Violation[] {
   const { hosts, requests = [] } = timeline.history;
-  const own = requests.filter((each) => each.host === host && each.component === component).toSorted((a, b) => a.from - b.from);
+  const all = requests.filter((each) => each.host === host && each.component === component).toSorted((a, b) => a.from - b.from);
+  // The client begins before the first start of the deployment has finished.
+  const firstServed = all.findIndex(({ isServed }) => isServed);
+  const own = all.slice(Math.max(0, firstServed));
   const span = findFailingSpan(own, (span) => {
     const faults = timeline.faultsDuring(span);
     const hasAgent = hosts.some((each) => faults.every((at) => isRunning(at, each) || at.cutOff.includes(each)));
