@@ -5,6 +5,7 @@ import { expectVerdict } from '../truth/expect.js';
 import { judge } from '../truth/judge.js';
 import { findFailingSpan, judgeClients } from '../truth/judge-clients.js';
 import { flapsOf } from '../truth/plan.js';
+import { hasRelapsed, RELAPSE_MS } from '../truth/relapses.js';
 import { Timeline } from '../truth/timeline.js';
 import { runVirtual } from '../truth/virtual/index.js';
 import { type Deployment, fleetOn, type History, HOSTS, type Host, type Plan, type Step } from '../truth/world.js';
@@ -112,4 +113,14 @@ test('the requests that fail before a client is first served do not count agains
       }),
     ).map(({ kind }) => kind);
   expect([kindsWith(0), kindsWith(-1)]).toEqual([[], ['unpaged-clients']]);
+});
+
+test('either of the last two hosts may be called unsteady while one of them keeps being cut off', () => {
+  const mayBlame = (...first: Step[]): boolean => {
+    const flaps = flapsOf({ kind: 'cut-off', host: 'b' }, { downMs: 25_000, upMs: 25_000 }).map(({ step }) => step);
+    const steps = [...first, ...flaps].map((step, at) => ({ step, from: at * 10_000, to: at * 10_000 }));
+    const samples = Array.from({ length: 70 }, (_, at) => ({ from: at * 1000 + 500, to: at * 1000 + 500 }));
+    return hasRelapsed(new Timeline({ ...PROGRAMS, steps, samples, restores: [] }), 'host/c', 65_000, RELAPSE_MS);
+  };
+  expect([mayBlame({ kind: 'stop-host', host: 'a' }), mayBlame()]).toEqual([true, false]);
 });

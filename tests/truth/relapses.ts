@@ -1,7 +1,7 @@
 // Finds the series of failures of a host and of a primary that a history may have had. Pure.
-import { isIsolated } from './faults.js';
+import { type Faults, isIsolated, isRunning } from './faults.js';
 import { hostOf, kindOf, lagOf, lengthOf, type Moment, type Timeline } from './timeline.js';
-import { instancesOf, isCommand, type Span } from './world.js';
+import { HOSTS, type Host, instancesOf, isCommand, type Span } from './world.js';
 
 /** Failures belong together within this time, and their page stays open for as long after the last one. */
 export const SERIES_MS = 600_000;
@@ -12,9 +12,15 @@ const DROPOUT_MS_MIN = 4000;
 /** A fault has ended a primary after this time. It covers a lease, and the probe that finds a hang. */
 const EFFECT_MS = 20_000;
 
+/** While the third host is away, nobody can tell which of the last two has lost its link. */
+const isLeftAlone = (faults: Faults, host: Host): boolean =>
+  faults.cutOff.length > 0 && isRunning(faults, host) && HOSTS.every((other) => other === host || !isRunning(faults, other));
+
 const dropoutsOf = (timeline: Timeline, id: string): Span[] =>
   timeline
-    .periods(({ faults }) => faults.some((each) => each.lost.includes(hostOf(id)) || isIsolated(each, hostOf(id))))
+    .periods(({ faults }) =>
+      faults.some((each) => each.lost.includes(hostOf(id)) || isIsolated(each, hostOf(id)) || isLeftAlone(each, hostOf(id))),
+    )
     .map(({ possibly }) => possibly)
     .filter((span) => lengthOf(span) >= DROPOUT_MS_MIN);
 
