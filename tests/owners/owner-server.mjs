@@ -4,7 +4,7 @@ import { createOwners } from '../../packages/drivers/owners/dist/create-owners.j
 import { createNodeDisk } from '../../packages/runtime/dist/node/index.js';
 
 const loanFile = { disk: createNodeDisk(), path: `/tmp/loans-${process.pid}/lent-policies.json` };
-const owner = createOwners(process.env, loanFile)[process.argv[2]];
+const owner = createOwners(process.env, { loanFile })[process.argv[2]];
 const heard = new Map();
 let listChanges = 0;
 

@@ -43,12 +43,18 @@ function detailsOf(paint: Paint, service: LookedService, now: number): readonly 
 }
 
 function summaryOf({ services, lacks }: Look): string {
-  const broken = services.filter(isBroken).length;
+  const unknown = services.filter(({ state }) => state === 'unknown').length;
+  const broken = services.filter(isBroken).length - unknown;
   const unprobed = services.filter(({ state }) => state === 'running').length;
   if (services.length === 0) return 'No unit listens or has failed, and no container was found.';
-  if (broken > 0) return `${broken} of ${plural(services.length, 'service')} ${broken === 1 ? 'is' : 'are'} broken.`;
+  const all = plural(services.length, 'service');
+  const sentences = [
+    ...(broken > 0 ? [`${broken} of ${all} ${broken === 1 ? 'is' : 'are'} broken.`] : []),
+    ...(unknown > 0 ? [`The state of ${unknown} of ${all} is unknown.`] : []),
+  ];
+  if (sentences.length > 0) return sentences.join(' ');
   const hint = unprobed === 0 ? '' : ' Without a probe a hang goes unnoticed; to add probes, begin with  reknit watch --print';
-  return `No failure was found in ${plural(services.length, 'service')}${lacks.length > 0 ? ', as far as they could be seen' : ''}.${hint}`;
+  return `No failure was found in ${all}${lacks.length > 0 ? ', as far as they could be seen' : ''}.${hint}`;
 }
 
 export function lookLines(paint: Paint, look: Look, now: number): readonly string[] {

@@ -8,11 +8,12 @@ import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { attempt, parseJson } from '@reknit/base';
-import { type Container, pidOf, type SinceStart, stopTimeoutMsOf } from './container-state.js';
+import { type Container, pidOf, type SinceStart } from './container-state.js';
 import type { DockerApi } from './docker-api.js';
 import { isRequest, LATE_EVENT_MS, pastEvents, stopSignalOf } from './docker-events.js';
 import type { OwnerOutcome } from './owner.js';
 import { skipped, stoppedMeanwhile } from './preconditions.js';
+import { slotOf } from './swarm-tasks.js';
 
 const { SIGKILL } = constants.signals;
 /** Docker pauses for up to a minute before its own start. A killed process that takes longer to exit is stuck in the kernel. */
@@ -36,6 +37,8 @@ function isMarkedAsStopped({ HostnamePath }: Container): boolean {
 /** Returns why no restart policy would start a running container again, and what the operator can do. */
 export function whyLeftRunning(container: Container, { wasSignalled }: SinceStart): string | undefined {
   const byHand = `restart it with  docker restart ${container.Name.slice(1)}`;
+  if (slotOf(container.Config.Labels) !== undefined)
+    return 'Swarm runs it; replace its tasks with  docker service update --force';
   if (container.HostConfig.AutoRemove === true) return 'it was started with --rm, so Docker would remove it at its exit';
   if (wasSignalled || isMarkedAsStopped(container)) return `docker kill has suspended its restart policy; ${byHand}`;
   return signalProcess(container, 0) ? undefined : `only root on Docker's machine may signal its process; ${byHand}`;
@@ -46,6 +49,8 @@ export interface RestartOptions {
   readonly name: string;
   /** As it was read while it ran and nobody had asked for its stop. */
   readonly container: Container;
+  /** The grace between its stop signal and SIGKILL. It is negative if there is no limit. */
+  readonly stopTimeoutMs: number;
   /** When that reading began, in milliseconds since 1970. */
   readonly readAt: number;
   /** It stays down after the exit that this restart has caused, and no event shows a request. */
@@ -74,8 +79,7 @@ export class ContainerRestart {
   }
 
   async run(): Promise<OwnerOutcome> {
-    const { name, container } = this.#options;
-    const timeoutMs = stopTimeoutMsOf(container);
+    const { name, container, stopTimeoutMs: timeoutMs } = this.#options;
     const killAt = timeoutMs < 0 ? Number.POSITIVE_INFINITY : performance.now() + timeoutMs;
     let wasKilled = timeoutMs === 0;
     signalProcess(container, wasKilled ? SIGKILL : stopSignalOf(container.Config.StopSignal));

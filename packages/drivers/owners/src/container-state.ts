@@ -9,9 +9,10 @@ import type {
   ServiceState,
 } from './owner.js';
 import { cgroupOf } from './service-processes.js';
+import { slotOf } from './swarm-tasks.js';
 import { splitVariables } from './unit-declaration.js';
 
-type Labels = Readonly<Record<string, string | undefined>>;
+export type Labels = Readonly<Record<string, string | undefined>>;
 type Bindings = Readonly<Record<string, readonly { HostIp: string; HostPort: string }[] | null>>;
 
 /** An entry of `/containers/json`. */
@@ -79,21 +80,29 @@ export interface Container {
 }
 
 const COMPOSE = 'com.docker.compose.';
-/** Docker's defaults. */
-const STOP_TIMEOUT_S = 10;
+/** Docker's default. */
 const HEALTH_RETRIES = 3;
 /** `docker stop --time` may ask for any grace, and no event tells it. A container that has ignored a signal for so long just runs. */
 const STOP_PENDING_MS_MAX = 15 * 60_000;
 /** A program that ends on SIGINT, SIGKILL or SIGTERM, as after `docker stop`. */
 const CODES_OF_A_STOP = [0, 130, 137, 143];
 
+/** Docker resolves no names in its own networks. */
+const WITHOUT_NAMES = ['bridge', 'host', 'none'];
+
 /** A container of `compose run` is no part of the service whose labels it has. */
 export const isOneOff = (labels: Labels | null): boolean => labels?.[`${COMPOSE}oneoff`] === 'True';
 
+/** Compose also writes the project and the service into each image that it builds. Only its own containers have this hash. */
+const ofCompose = (labels: Labels | null): Labels | undefined =>
+  labels?.[`${COMPOSE}config-hash`] === undefined ? undefined : labels;
+
 /** Returns the names that it answers to, the usual one first. */
 export function namesOf(ownName: string, labels: Labels | null): readonly string[] {
-  const [project, service, number = '1'] = ['project', 'service', 'container-number'].map((key) => labels?.[COMPOSE + key]);
-  const own = ownName.replace(/^\//, '');
+  const composed = ofCompose(labels);
+  const [project, service, number = '1'] = ['project', 'service', 'container-number'].map((key) => composed?.[COMPOSE + key]);
+  const [own, slot] = [ownName.replace(/^\//, ''), slotOf(labels)];
+  if (slot !== undefined) return [slot, own];
   if (project === undefined || service === undefined || isOneOff(labels)) return [own];
   return [...(number === '1' ? [`${project}/${service}`] : []), `${project}/${service}/${number}`, own];
 }
@@ -102,7 +111,7 @@ export function namesOf(ownName: string, labels: Labels | null): readonly string
 export const namesIn = ({ Names, Labels, Id }: Summary): readonly string[] =>
   namesOf(Names?.find((name) => name.lastIndexOf('/') === 0) ?? Id, Labels);
 
-/** Returns the container behind each name. While Compose replaces one, two have the same labels: the one that runs counts, or else the newer. */
+/** Returns the container behind each name. Where Compose or Swarm has replaced one, several have it: the one that runs counts, or else the newest. */
 export function byName(summaries: readonly Summary[]): ReadonlyMap<string, Summary> {
   const rank = ({ State }: Summary): number => Number(['running', 'paused', 'restarting'].includes(State));
   const ranked = summaries.toSorted((one, other) => rank(one) - rank(other) || one.Created - other.Created);
@@ -113,7 +122,7 @@ const phaseOf = (status: string): ServicePhase =>
   (['running', 'paused', 'restarting'] as const).find((phase) => phase === status) ?? 'down';
 
 export function listedOf(summary: Summary): ListedService {
-  const project = summary.Labels?.[`${COMPOSE}project`];
+  const project = ofCompose(summary.Labels)?.[`${COMPOSE}project`];
   const code = Number(/^(?:Exited|Restarting) \((\d+)\)/.exec(summary.Status)?.[1] ?? 0);
   return {
     name: namesIn(summary)[0]!,
@@ -210,13 +219,11 @@ function portsOf({ Config, HostConfig, NetworkSettings }: Container): readonly S
   });
 }
 
-export const stopTimeoutMsOf = ({ Config }: Container): number => (Config.StopTimeout ?? STOP_TIMEOUT_S) * 1000;
-
-export function declarationOf(name: string, container: Container): ServiceDeclaration {
+/** @param stopTimeoutMs is negative if Docker waits for ever */
+export function declarationOf(name: string, container: Container, stopTimeoutMs: number): ServiceDeclaration {
   const { Config, HostConfig } = container;
-  const label = (key: string): readonly string[] => Config.Labels?.[COMPOSE + key]?.split(',').filter(Boolean) ?? [];
+  const label = (key: string): readonly string[] => ofCompose(Config.Labels)?.[COMPOSE + key]?.split(',').filter(Boolean) ?? [];
   const networks = Object.values(container.NetworkSettings.Networks ?? {});
-  const stopTimeoutMs = stopTimeoutMsOf(container);
   return {
     name,
     command: [container.Path, ...(container.Args ?? [])],
@@ -227,14 +234,17 @@ export function declarationOf(name: string, container: Container): ServiceDeclar
     image: container.Image,
     ports: portsOf(container),
     addresses: networks.map(({ IPAddress }) => IPAddress).filter(Boolean),
+    networks: Object.keys(container.NetworkSettings.Networks ?? {}).filter((each) => !WITHOUT_NAMES.includes(each)),
     aliases: [...new Set([container.Name.slice(1), ...networks.flatMap(({ Aliases }) => Aliases ?? [])])],
     mounts: (container.Mounts ?? [])
       .filter(({ Source }) => Source !== '')
       .map(({ Source, Destination }) => ({ source: Source, target: Destination })),
     logFiles: [],
-    requires: label('depends_on').map((entry) => `${label('project')}/${entry.split(':')[0]}`),
+    requires: label('depends_on')
+      .filter((entry) => !entry.includes(':service_completed_successfully'))
+      .map((entry) => `${label('project')}/${entry.split(':')[0]}`),
     instances: [],
-    isRestartedByOwner: !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? ''),
+    isRestartedByOwner: !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? '') || slotOf(Config.Labels) !== undefined,
     hasHealthCheck: (Config.Healthcheck?.Test?.[0] ?? 'NONE') !== 'NONE',
     hasUnloadedEdits: false,
     ...(Config.WorkingDir !== '' && { cwd: Config.WorkingDir }),

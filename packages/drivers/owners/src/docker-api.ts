@@ -31,22 +31,24 @@ export const isLocalHost = (host: string): boolean => host === '' || host.starts
 
 export class DockerApi {
   readonly #host: string;
+  readonly #answerMs: number;
   readonly #requireDaemon: () => Promise<void>;
   /** It bounds the connections when hundreds of containers are inspected at once. */
   readonly #agent: http.Agent = new http.Agent({ maxSockets: 8 });
 
-  constructor(env: Environment) {
+  constructor(env: Environment, answerMs: number = ANSWER_MS) {
+    this.#answerMs = answerMs;
     this.#host = env.DOCKER_HOST || DEFAULT_HOST;
     this.#requireDaemon = daemonCheck(env, this.#host);
   }
 
   /** @param timeoutMs 0 waits for ever */
-  ask(method: string, path: string, timeoutMs: number = ANSWER_MS): Promise<DockerAnswer> {
+  ask(method: string, path: string, timeoutMs: number = this.#answerMs): Promise<DockerAnswer> {
     return this.#send(method, path, timeoutMs, undefined);
   }
 
   post(path: string, body: object): Promise<DockerAnswer> {
-    return this.#send('POST', path, ANSWER_MS, JSON.stringify(body));
+    return this.#send('POST', path, this.#answerMs, JSON.stringify(body));
   }
 
   async #send(method: string, path: string, timeoutMs: number, body: string | undefined): Promise<DockerAnswer> {

@@ -17,6 +17,7 @@ import {
   stateOf,
 } from './container-state.js';
 import { ContainerUsers } from './container-user.js';
+import { defaultStopTimeoutS } from './daemon-settings.js';
 import { complaintIn, DockerApi } from './docker-api.js';
 import {
   type DockerEvent,
@@ -38,6 +39,7 @@ import type {
   OutputLine,
   OutputRange,
   Owner,
+  OwnerError,
   OwnerOutcome,
   ServiceDeclaration,
   ServiceFollower,
@@ -46,12 +48,19 @@ import type {
 import { refuseRestart, refuseStart, skipped } from './preconditions.js';
 import { cgroupOf } from './service-processes.js';
 import { hasJoinedAnother, SharedNamespaces } from './shared-namespaces.js';
+import { asSwarmTask, slotOf } from './swarm-tasks.js';
 import type { Environment } from './systemctl.js';
 
 /** A daemon that hangs keeps its streams open, so it is asked now and then. */
 const PING_MS = 30_000;
-/** Docker has no event for the checks that fail while it calls a container unhealthy already, so such a container is polled. */
-const HEALTH_POLL_MS = 2000;
+/** Docker has no event for the checks that fail while it calls a container unhealthy already, nor for what Swarm does elsewhere. */
+const POLL_MS = 2000;
+
+export interface DockerOptions {
+  readonly loanFile?: LoanFile;
+  /** The limit for each answer of Docker. */
+  readonly answerMs?: number;
+}
 
 interface Reading {
   readonly state: ServiceState;
@@ -94,10 +103,12 @@ export class DockerOwner implements Owner {
   /** The questions to the journal about the exits so far. */
   #explaining: Promise<unknown> = Promise.resolve();
   #returned: Promise<unknown> = Promise.resolve();
+  /** Why the last `list` has failed. */
+  #unlisted: OwnerError | undefined;
 
-  constructor(env: Environment, loanFile?: LoanFile) {
+  constructor(env: Environment, { loanFile, answerMs }: DockerOptions = {}) {
     this.#env = env;
-    this.#api = new DockerApi(env);
+    this.#api = new DockerApi(env, answerMs);
     this.#users = new ContainerUsers(this.#api);
     this.#namespaces = new SharedNamespaces(this.#api);
     this.#loans = new LentPolicies(this.#api, loanFile);
@@ -105,7 +116,12 @@ export class DockerOwner implements Owner {
   }
 
   async list(): Promise<readonly ListedService[]> {
-    const current = [...byName(await this.#summaries())].filter(([name, summary]) => name === namesIn(summary)[0]);
+    const summaries = await this.#summaries().catch((error: unknown) => {
+      this.#unlisted = asOwnerError(error);
+      throw error;
+    });
+    this.#unlisted = undefined;
+    const current = [...byName(summaries)].filter(([name, summary]) => name === namesIn(summary)[0]);
     return current.filter(([, { Labels }]) => !isOneOff(Labels)).map(([, summary]) => listedOf(summary));
   }
 
@@ -116,7 +132,7 @@ export class DockerOwner implements Owner {
   async declaration(name: string): Promise<ServiceDeclaration | undefined> {
     const { container } = await this.#read(name);
     const account = container && (await this.#users.accountOf(container));
-    return container && { ...declarationOf(name, container), ...(account && { account }) };
+    return container && { ...declarationOf(name, container, this.#stopTimeoutMsOf(container)), ...(account && { account }) };
   }
 
   async dependantsOf(name: string): Promise<readonly string[]> {
@@ -159,7 +175,8 @@ export class DockerOwner implements Owner {
     const obstacle = whyLeftRunning(container, this.#events.sinceStart(container));
     if (obstacle !== undefined) return await this.#leaveRunning(name, invocation, obstacle);
     const onLeftDown = (): void => this.#events.noteStop(container.Id, readAt);
-    const restart = new ContainerRestart({ api: this.#api, name, container, readAt, onLeftDown });
+    const stopTimeoutMs = this.#stopTimeoutMsOf(container);
+    const restart = new ContainerRestart({ api: this.#api, name, container, stopTimeoutMs, readAt, onLeftDown });
     const unfollow = this.follow(name, { onState: () => undefined, onEvent: () => restart.wake() });
     try {
       return await this.#loans.during(container.Id, () => {
@@ -182,6 +199,7 @@ export class DockerOwner implements Owner {
     const { state, container } = await this.#read(name);
     const refusal = refuseStart(state);
     if (refusal !== undefined) return refusal;
+    if (slotOf(container!.Config.Labels) !== undefined) return { kind: 'failed', detail: 'only Swarm starts its tasks' };
     const answer = await this.#api.ask('POST', `/containers/${container!.Id}/start`, 0);
     if (answer.status < 400) return { kind: 'done' };
     // With these, the container has been removed, or is being removed.
@@ -195,7 +213,8 @@ export class DockerOwner implements Owner {
   }
 
   async lacks(): Promise<readonly Lack[]> {
-    const error = await this.#api.ask('GET', '/_ping').then(() => undefined, asOwnerError);
+    // A busy daemon may answer this question, although it has not listed its containers in time.
+    const error = this.#unlisted ?? (await this.#api.ask('GET', '/_ping').then(() => undefined, asOwnerError));
     if (error === undefined || error.reason === 'absent') return [];
     return [
       {
@@ -224,6 +243,10 @@ export class DockerOwner implements Owner {
     return refusal ?? { kind: 'failed', detail: `it is left running, because ${obstacle}` };
   }
 
+  #stopTimeoutMsOf({ Config }: Container): number {
+    return (Config.StopTimeout ?? defaultStopTimeoutS(this.#env)) * 1000;
+  }
+
   async #summaries(): Promise<readonly Summary[]> {
     const summaries = await this.#api.json<readonly Summary[]>('GET', '/containers/json?all=1');
     if (!Array.isArray(summaries)) throw asOwnerError("the answer at Docker's socket is no list of containers");
@@ -241,25 +264,28 @@ export class DockerOwner implements Owner {
     // They are read last, so that no state is newer than the events that explain it.
     this.#events.note(await pastEvents(this.#api));
     this.#events.keepOnly(new Set(summaries.map(({ Id }) => Id)));
-    return names.map((name, index) => {
+    const readings = names.map(async (name, index): Promise<Reading> => {
       const [container, lostNamespace] = [containers[index], losses[index]];
       if (container !== undefined && hasJoinedAnother(container)) this.#sharers.add(name);
       else this.#sharers.delete(name);
       if (container === undefined) return { state: { name, phase: 'missing', restarts: 0 } };
       const state = { ...stateOf(name, container, this.#events.sinceStart(container)), ...(lostNamespace && { lostNamespace }) };
       this.#tap(state, container);
-      if (isFalselyUnhealthy(container)) this.#pollHealth(name);
-      return { container, state: this.#restarting.has(container.Id) ? duringRestart(state) : state };
+      if (this.#restarting.has(container.Id)) return { container, state: duringRestart(state) };
+      const told = await asSwarmTask(this.#api, state, container.Config.Labels);
+      if (isFalselyUnhealthy(container) || (told !== state && told.phase === 'restarting')) this.#poll(name);
+      return { container, state: told };
     });
+    return await Promise.all(readings);
   }
 
-  #pollHealth(name: string): void {
+  #poll(name: string): void {
     if (this.#polled.has(name)) return;
     this.#polled.add(name);
     setTimeout(() => {
       this.#polled.delete(name);
       this.#followers.refresh([name]);
-    }, HEALTH_POLL_MS).unref();
+    }, POLL_MS).unref();
   }
 
   async #withMemoryKill(container: Container | undefined): Promise<Container | undefined> {

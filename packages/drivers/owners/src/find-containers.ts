@@ -1,4 +1,5 @@
 // Chooses the containers that are worth watching.
+import { addressesInEnv } from './env-addresses.js';
 import type { ListedService, Owner, ServiceState } from './owner.js';
 
 /** A container that somebody ran by hand, and that failed longer ago, is a leftover. */
@@ -6,19 +7,31 @@ const LEFTOVER_AFTER_MS = 24 * 3_600_000;
 
 const hasFailed = ({ phase, end }: ServiceState): boolean => phase === 'restarting' || end?.reason === 'failure';
 
+/** True if one of these containers is declared to depend on it, or has its name as a host in its environment. */
+async function isCalledBy(owner: Owner, name: string, others: readonly ListedService[]): Promise<boolean> {
+  const [own, ...theirs] = await Promise.all([{ name }, ...others].map((each) => owner.declaration(each.name)));
+  const isOwn = (address: string): boolean => own?.aliases.includes(address.split(':')[0]!) === true;
+  return theirs.some((each) => each !== undefined && (each.requires.includes(name) || addressesInEnv(each.env).some(isOwn)));
+}
+
 export async function newContainers(
   owner: Owner,
   listed: readonly ListedService[],
   all: readonly ListedService[],
 ): Promise<readonly string[]> {
-  const running = new Set(all.filter((each) => each.phase !== 'down').map(({ project }) => project));
+  const running = Map.groupBy(
+    all.filter(({ phase }) => phase !== 'down'),
+    ({ project }) => project,
+  );
   const isWanted = async ({ name, phase, project, hasFailed: mayHaveFailed }: ListedService): Promise<boolean> => {
     if (phase !== 'down') return true;
     // A stopped part of a running project may explain a failure. A job that has finished, such as a migration, does not.
-    const isMissed = project !== undefined && running.has(project);
-    if (isMissed) {
+    const others = project === undefined ? undefined : running.get(project);
+    if (others !== undefined) {
       const { end } = await owner.read(name);
-      return end?.reason === 'request' || (mayHaveFailed && (end?.exit ?? end?.detail) !== undefined);
+      if (end?.reason === 'request' || (mayHaveFailed && (end?.exit ?? end?.detail) !== undefined)) return true;
+      // Docker forgets a request, and a server that was asked to stop exits with 0, like a job.
+      return end?.reason === 'unknown' && end.exit !== undefined && (await isCalledBy(owner, name, others));
     }
     if (!mayHaveFailed) return false;
     const [state, declaration] = await Promise.all([owner.read(name), owner.declaration(name)]);
@@ -31,7 +44,6 @@ export async function newContainers(
 
 /** A container that was found stays until it no longer exists. */
 export async function keepsContainer(owner: Owner, name: string, listed: ListedService | undefined): Promise<boolean> {
-  if (listed !== undefined) return true;
-  const { phase, end } = await owner.read(name);
-  return phase !== 'missing' && !(phase === 'down' && end?.reason === 'failure' && end.detail === undefined);
+  // The container of a task that Swarm has moved is still listed.
+  return (listed !== undefined && !listed.hasFailed) || (await owner.read(name)).phase !== 'missing';
 }

@@ -3,6 +3,7 @@ export { type Discovery, discover, type FoundService } from './discover.js';
 export { DEFAULT_HOST, DockerApi, isLocalHost } from './docker-api.js';
 export { requireNoStop } from './docker-daemon.js';
 export { containerClientIn, type DockerRun, isDetached, readDockerRun } from './docker-run-command.js';
+export { addressesInEnv } from './env-addresses.js';
 export { LentPolicies, LOAN_FILE, readLoans } from './lent-policies.js';
 export {
   type Lack,

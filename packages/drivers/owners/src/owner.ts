@@ -74,7 +74,7 @@ export interface ServiceState {
 }
 
 export interface ListedService {
-  /** `nginx` or `postgresql@15-main` for a unit. `shop/web` for a service of Compose, `shop/web/2` for its second container, else the container's name. */
+  /** `nginx` or `postgresql@15-main` for a unit. `shop/web` for a service of Compose, `shop/web/2` for its second container, `web.1` for a slot of Swarm, else the container's name. */
   readonly name: string;
   readonly phase: ServicePhase;
   /** True if the owner's list shows what may be a failure. `read` tells whether it is one. */
@@ -119,12 +119,13 @@ export interface ServiceDeclaration {
   readonly ports: readonly ServicePort[];
   /** The addresses of a container in its networks. */
   readonly addresses: readonly string[];
-  /** The names under which other containers reach it. */
+  /** The networks in which other containers reach it by a name, and those names. */
+  readonly networks?: readonly string[];
   readonly aliases: readonly string[];
   readonly mounts: readonly { readonly source: string; readonly target: string }[];
   /** Files of this machine to which the owner sends its output. `logFilesOf` finds those that it opens by itself. */
   readonly logFiles: readonly string[];
-  /** The services of the same owner that it requires. */
+  /** The services of the same owner that it requires to run. */
   readonly requires: readonly string[];
   /** The services that an empty shell such as `postgresql` stands for. */
   readonly instances: readonly string[];

@@ -11,7 +11,8 @@ import { createInstruments, Instances } from '@reknit/programs';
 import type { Runtime } from '@reknit/runtime';
 import { OwnedDriver } from './owned-driver.js';
 
-const FIRST_REPORT_MS: Millis = 4000;
+/** Each question to an owner has a limit of its own. The first report takes several, and a busy machine is slow with each. */
+const FIRST_REPORT_MS: Millis = 60_000;
 
 export interface OwnedFinding {
   readonly component: string;

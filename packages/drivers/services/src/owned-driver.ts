@@ -56,7 +56,7 @@ export class OwnedDriver implements ExternalDriver {
   constructor(instances: Instances, owners?: Owners) {
     const { runtime, directory } = instances.options;
     this.#instances = instances;
-    this.owners = owners ?? createOwners(process.env, { disk: runtime.disk, path: join(directory, LOAN_FILE) });
+    this.owners = owners ?? createOwners(process.env, { loanFile: { disk: runtime.disk, path: join(directory, LOAN_FILE) } });
     this.#stamp = steadyStamp(runtime.clock);
     this.followDeclared();
   }

@@ -39,6 +39,8 @@ export interface LookOptions {
   readonly host?: string | undefined;
 }
 
+/** One look cannot ask again later, so it waits longer for Docker than an agent does. systemd gets as long. */
+const ANSWER_MS = 30_000;
 /** A look may meet a crash loop in the moment in which it runs. */
 const LOOP = { restarts: 3, withinMinutes: 5, upMsMax: 30_000 };
 
@@ -83,7 +85,7 @@ export const isBroken = ({ state }: Pick<LookedService, 'state'>): boolean => ['
 export async function lookAtMachine(
   runtime: Runtime,
   { known = [], watch = watchSection(), host }: LookOptions = {},
-  owners: Owners = createOwners(),
+  owners: Owners = createOwners(process.env, { answerMs: ANSWER_MS }),
 ): Promise<Look> {
   const found = await discover(owners, known);
   const discovery = { ...found, services: found.services.filter((each) => !isIgnoredService(watch, each, host)) };
