@@ -24,13 +24,18 @@ export const machineId = (): string =>
 
 export const isWildcard = (address: string): boolean => ['0.0.0.0', '::'].includes(hostOf(address));
 
+/** Docker gives its bridges the same addresses on every machine. */
+export const ownInterfaces = (): readonly { readonly address: string; readonly isBridge: boolean }[] =>
+  Object.entries(attempt(networkInterfaces) ?? {}).flatMap(([name, all = []]) =>
+    all.map(({ address }) => ({ address, isBridge: /^(?:docker\d|docker_gwbridge|br-[\da-f]{12})$/.test(name) })),
+  );
+
 /** Returns the addresses at which a listener is reached. */
 export function reachedAt(listener: string): readonly string[] {
   if (!isWildcard(listener)) return [onMachine(listener, machineId())];
-  const hosts = Object.values(attempt(networkInterfaces) ?? {})
-    .flatMap((each) => each ?? [])
-    .filter(({ address }) => !/^(?:127\.|::1$|fe80:)/.test(address))
-    .map(({ address, family }) => (family === 'IPv6' ? `[${address}]` : address));
+  const hosts = ownInterfaces()
+    .filter(({ address, isBridge }) => !isBridge && !/^(?:127\.|::1$|fe80:)/.test(address))
+    .map(({ address }) => (isIP(address) === 6 ? `[${address}]` : address));
   return ['*', ...hosts.slice(0, INTERFACES_MAX)].map((host) => onMachine(`${host}:${portOf(listener)}`, machineId()));
 }
 

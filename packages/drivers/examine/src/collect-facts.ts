@@ -27,7 +27,8 @@ import { startObstacle } from '@reknit/launch';
 import { isBelow, LOCAL, type Mount, probedPort, REMOTE, readMounts, resolveAccount, within } from '@reknit/linux';
 import type { ExaminationRequest } from '@reknit/model';
 import { machineId, resolveNames } from './addresses.js';
-import { resolveAliases } from './container-addresses.js';
+import { componentOf, ServiceMap } from './calls/service-map.js';
+import { calleesOf, destinationsOf } from './calls/traffic.js';
 import { addressesInFiles, CONFIG_FILE, declaredAddresses, declaredPaths, readDeclaredFiles, settingsOf } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour, withSiblings } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
@@ -400,19 +401,25 @@ export class FactCollection {
     const isLoopbackOnly = listening.length > 0 && listening.every(({ local }) => local.startsWith('127.'));
     const isAsked = this.#request.caller !== undefined && descriptors.length > 0;
     const listensNow = isAsked ? listenersAmong(listening, descriptors, network) : undefined;
+    const map = new ServiceMap(neighbours);
+    const { resolved, subjects } = destinationsOf([...seen, ...recorder.habits.configured], errors, view, map);
     const traffic = {
       machine: machineId(),
       listens,
       listensNow,
       isLoopbackOnly,
       declared: recorder.habits.configured,
-      resolved: {},
+      resolved,
+      subjects,
     };
     this.#add({ traffic, settings: read && settingsOf(managed, files) });
-    const components = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));
+    const probedOnes = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));
+    const components = [...probedOnes, ...Object.keys(subjects)];
     const calls = {
       from: view,
       addresses: [...seen, ...declared, ...errors.flatMap(addressesIn)],
+      subjects,
+      callees: calleesOf(view, recorder.habits, map).map(componentOf),
       outgoing,
       failing: this.#request.failingDependencies ?? [],
     };
@@ -435,12 +442,11 @@ export class FactCollection {
         const countAt = (address: string): number => stuck.filter(({ remote }) => remote === address).length;
         this.#add({ clients, peers: peers.map((peer) => ({ ...peer, retransmitting: countAt(peer.address) })) });
       }),
-      (network === undefined
-        ? resolveNames(
-            [...new Set([...declared, ...inSettings])].filter((address) => this.#request.fleetPorts?.includes(portOf(address))),
-          )
-        : Promise.resolve(resolveAliases([...declared, ...inSettings], network, neighbours))
-      ).then((resolved) => this.#add({ traffic: { ...traffic, resolved } })),
+      resolveNames(
+        [...new Set([...declared, ...inSettings])].filter(
+          (address) => !(address in subjects) && this.#request.fleetPorts?.includes(portOf(address)),
+        ),
+      ).then((names) => this.#add({ traffic: { ...traffic, resolved: { ...names, ...resolved } } })),
       this.#collectWaiting(
         {
           pids: this.#pids,

@@ -4,7 +4,7 @@ import type { Millis } from '@reknit/base';
 import { CURRENT_MS, type DatabaseActivity, type DependencyFacts, isNearLimit } from '@reknit/diagnosis/causes';
 import { probedPort, within } from '@reknit/linux';
 import { isFront } from '@reknit/proxy';
-import { learntAddressesOf } from './container-addresses.js';
+import { shareNetwork } from './calls/service-map.js';
 import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
 import type { ExaminedInstance } from './examined-instance.js';
 import type { Recorder } from './recorder.js';
@@ -25,6 +25,10 @@ export interface Calls {
   readonly from: SubjectView;
   /** The addresses that it was seen connected to, or that its errors mention. */
   readonly addresses: readonly string[];
+  /** The subject that each of those addresses or of the names in its errors leads to, where a unit or a container has it. */
+  readonly subjects: Readonly<Record<string, string>>;
+  /** The components of this host that it is known to call. */
+  readonly callees: readonly string[];
   readonly outgoing: readonly TcpSocket[];
   readonly failing: readonly string[];
 }
@@ -38,7 +42,17 @@ export function addressesOf(neighbour: Neighbour, caller: SubjectView): readonly
   );
   const hosts = ['127.0.0.1', ...peers.map(({ address }) => address)];
   const declared = hosts.flatMap((host) => ports.map((port) => `${host}:${port}`));
-  return [...new Set([...declared, ...learntAddressesOf(neighbour, caller.owned?.network)])];
+  return [...new Set([...declared, ...learntAddressesOf(neighbour, caller)])];
+}
+
+/** Returns where a caller finds a unit or a container, which declares no address to Reknit. */
+function learntAddressesOf({ view: { owned }, recorder }: Neighbour, caller: SubjectView): readonly string[] {
+  if (owned === undefined) return [];
+  const { network, wiring } = owned;
+  const ports = [...(recorder?.habits.ports ?? []), ...(network?.ports ?? [])];
+  const onLoopback = caller.owned?.network !== undefined ? [] : network === undefined ? ports : wiring.publishedPorts;
+  const hosts = network?.addresses ?? [];
+  return [...onLoopback.map((port) => `127.0.0.1:${port}`), ...hosts.flatMap((host) => ports.map((port) => `${host}:${port}`))];
 }
 
 /** Adds what the other instances of its program hold of a database that has no connections left. */
@@ -59,6 +73,9 @@ export async function withSiblings(
   return { ...dependency, siblingConnections };
 }
 
+const leadingTo = ({ view }: Neighbour, { subjects }: Calls): readonly string[] =>
+  Object.keys(subjects).filter((address) => subjects[address] === view.managed.instance.subject);
+
 export function collectDependencies(
   own: ExaminedInstance,
   all: readonly Neighbour[],
@@ -66,8 +83,12 @@ export function collectDependencies(
   stamp: () => number,
 ): Promise<readonly DependencyFacts[]> {
   const { name: ownName, policy, replication } = own.changes.component;
+  const isCalled = (each: Neighbour): boolean =>
+    calls.callees.includes(each.view.managed.component.name) ||
+    leadingTo(each, calls).length > 0 ||
+    addressesOf(each, calls.from).some((address) => calls.addresses.includes(address));
   const called = all
-    .filter((each) => addressesOf(each, calls.from).some((address) => calls.addresses.includes(address)))
+    .filter(isCalled)
     .map(({ view }) => view.managed)
     .filter(
       ({ component, instance }) =>
@@ -93,7 +114,7 @@ async function describe(
   calls: Calls,
   stamp: () => number,
 ): Promise<DependencyFacts> {
-  const addresses = instances.flatMap((each) => addressesOf(each, calls.from));
+  const addresses = [...new Set(instances.flatMap((each) => [...addressesOf(each, calls.from), ...leadingTo(each, calls)]))];
   const running = instances.filter(({ view }) => view.pids().length > 0);
   const serving = running.flatMap(({ view, recorder }) => {
     const probe = recorder?.checkProbes(view, true);
@@ -109,6 +130,7 @@ async function describe(
   return {
     ...named,
     addresses,
+    ...(instances.some(({ view }) => shareNetwork(view, calls.from)) && { isFoundByName: true }),
     state: serving.length > 0 ? 'up' : isAllHere || calls.failing.includes(named.name) ? failure : 'unknown',
     ...serving.sort((a, b) => a.probeMs - b.probeMs)[0],
     errors: databases.flatMap((each) => each?.errors ?? []),

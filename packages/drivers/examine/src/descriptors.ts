@@ -101,8 +101,10 @@ async function readInSlices(path: string): Promise<string> {
   }
 }
 
+export const readTableText = (path: string): Promise<string> => readInSlices(path).catch(() => '');
+
 async function readTable(path: string): Promise<readonly TcpSocket[]> {
-  const table = await readInSlices(path).catch(() => '');
+  const table = await readTableText(path);
   return table
     .split('\n')
     .slice(1, -1)
@@ -126,7 +128,7 @@ async function readTable(path: string): Promise<readonly TcpSocket[]> {
 const portIn = (field: string): number => Number.parseInt(field.slice(-4), 16);
 
 /** The table prints each 32-bit word of an address in the host's byte order. */
-function addressIn(field: string): string {
+export function addressIn(field: string): string {
   const bytes = Buffer.from(field.slice(0, -5).replace(/^0{16}FFFF0000/, ''), 'hex').swap32();
   const host =
     bytes.length === 4 ? bytes.join('.') : new URL(`http://[${bytes.toString('hex').match(/..../g)?.join(':')}]`).hostname;

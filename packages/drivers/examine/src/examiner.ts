@@ -33,12 +33,13 @@ import type {
   Traffic,
 } from '@reknit/model';
 import { containerClientIn } from '@reknit/owners';
-import { componentBehind } from '@reknit/proxy';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
-import { machineId, reachedAt } from './addresses.js';
+import { machineId } from './addresses.js';
+import { CallSurvey } from './calls/call-survey.js';
+import { ServiceMap } from './calls/service-map.js';
+import { trafficOf } from './calls/traffic.js';
 import { FactCollection } from './collect-facts.js';
-import { containerTraffic } from './container-addresses.js';
-import { declaredAddresses, declaredPaths } from './declared.js';
+import { declaredPaths } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
 import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { DiskTrends } from './disk-trends.js';
@@ -128,6 +129,8 @@ export class Examiner {
   readonly #stamp: () => number;
   readonly #recorders: Map<string, Recorder> = new Map();
   readonly #disks: DiskTrends = new DiskTrends();
+  readonly #calls: CallSurvey = new CallSurvey();
+  #map: { readonly at: number; readonly map: ServiceMap } | undefined;
   #timer: Timer | undefined;
   #state: 'waiting' | 'sampling' | 'ended' = 'waiting';
   #round = -1;
@@ -172,19 +175,16 @@ export class Examiner {
   traffic(subject: string): Traffic | undefined {
     const { habits } = this.#recorders.get(subject) ?? {};
     if (habits === undefined || !this.#options.bySubject.has(subject)) return undefined;
-    const { managed, owned } = this.#viewOf(subject);
-    const { port, env } = managed.instance;
-    const calls = [...habits.peers, ...habits.configured, ...declaredAddresses(managed, Object.entries(env))];
-    const holdsData = habits.kind === 'database';
-    if (owned?.network !== undefined)
-      return { ...containerTraffic(owned.network, habits.listens, calls, () => this.#neighbours()), holdsData };
-    return {
-      holdsData,
-      // One that has never been well is known by its declared port.
-      listens: habits.listens.length > 0 || port === undefined ? habits.listens : reachedAt(`0.0.0.0:${port}`),
-      calls: calls.map((address) => onMachine(address, machineId())),
-      standsFor: componentBehind(managed.component),
-    };
+    return trafficOf(this.#viewOf(subject), habits, this.#recentMap());
+  }
+
+  /** Learns at once what one look can show of the calls. It takes several seconds if there are brief ones. */
+  async surveyCalls(): Promise<void> {
+    for (const [subject, recorder] of this.#recorders) await recorder.sample(this.#viewOf(subject), this.#disks.disks);
+    await Promise.allSettled([...this.#recorders.values()].map(({ run }) => run.files?.texts));
+    await this.#finishSurveys();
+    await this.#calls.look(new ServiceMap(this.#neighbours()), this.#stamp(), Number.POSITIVE_INFINITY);
+    await this.#calls.watching;
   }
 
   async connections(subject: string): Promise<readonly OutgoingConnection[]> {
@@ -263,6 +263,7 @@ export class Examiner {
 
   end(): void {
     this.#state = 'ended';
+    this.#calls.end();
     this.#timer?.cancel();
   }
 
@@ -282,6 +283,14 @@ export class Examiner {
       recorder: this.#recorders.get(name),
       activity: this.databases.get(name),
     }));
+  }
+
+  /** The traffic of all instances is asked for in one go. */
+  #recentMap(): ServiceMap {
+    const at = this.#stamp();
+    if (this.#map === undefined || at - this.#map.at > YOUNG_EVERY_MS)
+      this.#map = { at, map: new ServiceMap(this.#neighbours()) };
+    return this.#map.map;
   }
 
   #recorderOf(subject: string): Recorder {
@@ -355,7 +364,13 @@ export class Examiner {
       else if (isDue && recorder.isWriting) await recorder.readLogs(this.#viewOf(subject), true);
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
     }
-    // The table has a line for every probe of the last minute, so it is read once for all instances.
+    await this.#finishSurveys();
+    const isLearning = round % WATCHED_EVERY_ROUNDS === 0 || this.#recorders.values().some(({ isYoung }) => isYoung);
+    if (isDue && isLearning && this.owned.size > 0) await this.#calls.look(new ServiceMap(this.#neighbours()), this.#stamp());
+  }
+
+  /** The table has a line for every probe of the last minute, so it is read once for all instances. */
+  async #finishSurveys(): Promise<void> {
     const waiting = [...this.#recorders.values()].filter(({ habits }) => habits.needsSockets);
     const sockets = waiting.every(({ habits }) => habits.network !== undefined) ? [] : await readSockets();
     for (const { habits } of waiting)

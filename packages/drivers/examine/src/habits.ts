@@ -46,6 +46,8 @@ export class Habits {
   /** The files that its processes have as their standard output or error. */
   #outputs: readonly string[] = [];
   peers: readonly string[] = [];
+  /** The components of this host that it was seen to call. */
+  readonly callees: Set<string> = new Set();
   /** The addresses in its settings, as of its start or its last examination. */
   configured: readonly string[] = [];
   /** Where it listens or has listened: a caller may still use an earlier address. */

@@ -9,10 +9,7 @@ import type { ExaminedInstance } from './examined-instance.js';
 export interface OwnNetwork {
   /** A process in it, while one lives. */
   readonly pid: number | undefined;
-  /** Aliases mean something only to containers with the same name here. */
-  readonly name: string;
   readonly addresses: readonly string[];
-  readonly aliases: readonly string[];
   /** The ports that it exposes, and the one behind each port of this machine. */
   readonly ports: readonly number[];
   readonly publishedPorts: ReadonlyMap<number, number>;
@@ -20,9 +17,23 @@ export interface OwnNetwork {
   reachedAt(listener: string): readonly string[];
 }
 
+/** What its owner declares about the way to it and from it. It is known even if the service has never been seen to run. */
+export interface Wiring {
+  readonly kind: 'unit' | 'container';
+  /** Its name at its owner, and those of the services that it requires. */
+  readonly name: string;
+  readonly requires: readonly string[];
+  /** The containers in these networks reach it by these aliases. */
+  readonly networks: readonly string[];
+  readonly aliases: readonly string[];
+  /** The ports of this machine that lead to it. */
+  readonly publishedPorts: readonly number[];
+}
+
 /** What differs for a service that an owner runs. Its `logFile` is only a copy, which includes the log files that it writes. */
 export interface OwnedView {
   readonly network: OwnNetwork | undefined;
+  readonly wiring: Wiring;
   /** It is present if this machine's accounts do not tell its user. */
   readonly account?: { readonly uid: number; readonly gid?: number | undefined } | undefined;
   /** By its owner's records, it had run for a while before an exit that came before the first look. */

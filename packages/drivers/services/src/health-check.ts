@@ -8,6 +8,8 @@ const PROBE: ProbeSpec = { kind: 'driver', name: 'its health check', call: 'prob
 const DETAIL_CHARACTERS_MAX = 200;
 
 export class HealthCheck {
+  /** It has passed at some time, for this process or an earlier one. */
+  hasPassed = false;
   #health: ServiceHealth | undefined;
   /** The stamps between which it has last passed. `to` is absent while it passes. */
   #good: { readonly from: number; readonly to?: number } | undefined;
@@ -24,6 +26,7 @@ export class HealthCheck {
       else this.#good = health?.status === 'unhealthy' && this.#good ? { ...this.#good, to: at } : undefined;
     }
     this.#health = health;
+    this.hasPassed ||= health?.status === 'healthy';
   }
 
   signals(at: number, redact: (text: string) => string): readonly Signal[] {

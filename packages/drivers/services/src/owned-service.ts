@@ -25,7 +25,7 @@ import { OutputCopy } from './output-copy.js';
 import type { ServiceSecrets } from './owned-secrets.js';
 import { OwnerChanges } from './owner-changes.js';
 import { findRisk } from './restart-risk.js';
-import { asDeclaredByOwner, hasOwnNamespace, mountsWithoutProcess, networkOf, withSources } from './service-view.js';
+import { asDeclaredByOwner, hasOwnNamespace, mountsWithoutProcess, networkOf, wiringOf, withSources } from './service-view.js';
 import { bindingOf, commandToLook, OWNER_NAMES, pendingMsMax, type ServiceName, standingOf } from './standing.js';
 
 /** The last lines of a process reach the owner's log a moment after its exit. */
@@ -103,7 +103,7 @@ export class OwnedService {
     this.#invocations = new Invocations({
       now: () => runtime.clock.wall(),
       mainOf: (state) => this.#mainOf(state),
-      mustRun: () => this.#hasProbe || this.#declaration?.hasHealthCheck === true || options.listens(),
+      mustRun: () => this.#hasProbe || this.#isCheckedAsServer || options.listens(),
       hasSignalCodes: service.kind === 'container',
     });
     this.#follow();
@@ -260,7 +260,8 @@ export class OwnedService {
       managed: declaration === undefined ? view.managed : asDeclaredByOwner(view.managed, this.#followed, declaration),
       pids: () => (this.living === undefined ? [] : (pids ??= pidsOf(this.#state ?? {}).slice(0, PROCESSES_MAX))),
       owned: {
-        network: isApart ? networkOf(this.#followed, declaration, pid) : undefined,
+        network: isApart ? networkOf(declaration, pid) : undefined,
+        wiring: wiringOf(this.#followed, declaration),
         account: declaration?.account,
         binding: this.#state && bindingOf(this.#followed, this.#state),
         hasRunUnseen: this.#hasRunUnseen,
@@ -286,6 +287,12 @@ export class OwnedService {
 
   get #hasProbe(): boolean {
     return this.#options.managed().instance.detect.some(({ kind }) => kind === 'probe');
+  }
+
+  /** A job, such as a migration, has the health check of its image too, and never passes it. */
+  get #isCheckedAsServer(): boolean {
+    const { hasHealthCheck = false, isRestartedByOwner = false } = this.#declaration ?? {};
+    return hasHealthCheck && (isRestartedByOwner || this.health.hasPassed);
   }
 
   /** An invocation that was found after its end is dated by that end. */

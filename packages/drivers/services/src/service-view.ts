@@ -1,7 +1,7 @@
 // Shows an owned service to the examiner: its declaration is the owner's, and its files and sockets are those that its processes see.
 import { portOf } from '@reknit/diagnosis/causes';
-import type { ExaminedInstance, OwnNetwork } from '@reknit/examine';
-import { isWildcard, reachedAt } from '@reknit/examine';
+import type { ExaminedInstance, OwnNetwork, Wiring } from '@reknit/examine';
+import { isWildcard, machineId, reachedAt } from '@reknit/examine';
 import { type Mount, mountOf, readLink, readMounts } from '@reknit/linux';
 import type { ServiceDeclaration } from '@reknit/owners';
 import type { ServiceName } from './standing.js';
@@ -69,22 +69,30 @@ export const withSources = (mounts: readonly Mount[], lent: ServiceDeclaration['
     return source === undefined ? mount : { ...mount, source };
   });
 
+export const wiringOf = ({ kind, name }: ServiceName, declaration: ServiceDeclaration | undefined): Wiring => ({
+  kind,
+  name,
+  requires: declaration?.requires ?? [],
+  networks: declaration?.networks ?? [],
+  aliases: declaration?.aliases ?? [],
+  publishedPorts: declaration?.ports.flatMap(({ published }) => published?.port ?? []) ?? [],
+});
+
 /** @param declaration with the addresses that it had last */
-export function networkOf({ name }: ServiceName, declaration: ServiceDeclaration, pid: number | undefined): OwnNetwork {
-  const { ports, addresses, aliases } = declaration;
+export function networkOf(declaration: ServiceDeclaration, pid: number | undefined): OwnNetwork {
+  const { ports, addresses } = declaration;
   const published = (inner: number): readonly string[] =>
     ports.flatMap(({ port, published }) => (port === inner && published ? reachedAt(`${published.host}:${published.port}`) : []));
   return {
     pid,
-    name: name.includes('/') ? name.split('/')[0]! : '',
     addresses,
-    aliases,
     ports: ports.map(({ port }) => port),
     publishedPorts: new Map(ports.flatMap(({ port, published }) => (published ? [[published.port, port] as const] : []))),
     reachedAt(listener) {
       const port = portOf(listener);
       if (!isWildcard(listener) && addresses.every((address) => listener !== `${address}:${port}`)) return [];
-      return [...addresses.map((address) => `${address}:${port}`), ...published(port)];
+      // Every machine gives its containers the same addresses.
+      return [...addresses.map((address) => `${address}:${port}@${machineId()}`), ...published(port)];
     },
   };
 }

@@ -86,9 +86,9 @@ export class Tracer implements Tracing {
       const traffic = host.defects.guard(subject, () => host.driver.traffic(subject));
       if (traffic === undefined) continue;
       const { group, dependsOn, state } = host.policy(subject);
-      const { listens, standsFor, holdsData } = traffic;
+      const { listens, callees = [], standsFor, holdsData } = traffic;
       const seen = traffic.calls.flatMap((address) => placesAt(address, name, this.#places())).map(({ component }) => component);
-      const calls = [...new Set([...dependsOn, ...seen, standsFor ?? group])].filter((each) => each !== group);
+      const calls = [...new Set([...dependsOn, ...callees, ...seen, standsFor ?? group])].filter((each) => each !== group);
       edges.set(subject, {
         ...(listens.length > 0 && { listens }),
         ...(calls.length > 0 && { calls }),

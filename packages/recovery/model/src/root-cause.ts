@@ -135,6 +135,8 @@ export interface ExaminationRequest {
 export interface Traffic {
   readonly listens: readonly string[];
   readonly calls: readonly string[];
+  /** The components of its own host that it calls, where their addresses would not tell. */
+  readonly callees?: readonly string[] | undefined;
   /** The component to which it leads, if it is one of Reknit's proxies. */
   readonly standsFor?: string | undefined;
   /** It is a database or a broker, although it is declared as a plain program. */
@@ -201,7 +203,7 @@ export interface Signs {
 /** The part of an examination from which a chain is built. `calls` and `words` never leave the host. */
 export interface Outlook {
   readonly signs: Signs;
-  readonly calls: readonly (CallSigns & { readonly address: string })[];
+  readonly calls: readonly (CallSigns & { readonly address: string; readonly subject?: string | undefined })[];
   /** The words of its new errors, among which may be the name of a component. */
   readonly words: readonly string[];
   readonly timeline?: Timeline | undefined;

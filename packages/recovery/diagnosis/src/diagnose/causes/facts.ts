@@ -95,6 +95,8 @@ export interface TrafficFacts {
   /** The addresses in its declaration and its configuration, and what those with a name resolve to. */
   readonly declared: readonly string[];
   readonly resolved: Readonly<Record<string, string>>;
+  /** The unit or container of this host to which each address, socket or host name leads. */
+  readonly subjects?: Readonly<Record<string, string>>;
 }
 
 export interface DiskFacts {
@@ -200,6 +202,8 @@ export interface DependencyFacts {
   readonly name: string;
   readonly relation: 'declared' | 'called' | 'self';
   readonly addresses: readonly string[];
+  /** It is a container in a network of the subject, where Docker resolves its name. */
+  readonly isFoundByName?: boolean | undefined;
   readonly state: 'up' | 'failing' | 'down' | 'unknown';
   /** The latency of the probe of its fastest instance. */
   readonly probeMs?: Millis | undefined;

@@ -4,7 +4,7 @@ import { isSlowerThanUsual } from './catalogue/network.js';
 import { isIncidental, says } from './cause-entry.js';
 import type { CauseFacts, DatabaseSession, LoggedError } from './facts.js';
 import { CAUSES, type Candidate, findBest, wasTolerated } from './find-root-cause.js';
-import { addressesIn, portOf, socketsIn } from './log/mentions.js';
+import { addressesIn, hostNameIn, portOf, socketsIn } from './log/mentions.js';
 import { isOvertaken, withRelevantErrors } from './log/relevance.js';
 import { isAwaited, isWaiting as waits } from './waiting.js';
 
@@ -19,7 +19,7 @@ const PASSED_ON: ReadonlySet<string> = new Set([
 
 /** Marks an address that means something on one machine only. */
 export const onMachine = (address: string, machine: string): string =>
-  /^(?:127\.|\*|\/)/.test(address) ? `${address}@${machine}` : address;
+  /^(?:127\.|\*|\/)/.test(address) && !/@\w+$/.test(address) ? `${address}@${machine}` : address;
 
 const mentionsOf = (error: LoggedError): readonly string[] => [...addressesIn(error), ...socketsIn(error)];
 
@@ -85,8 +85,13 @@ function callsOf(
   isWaiting: boolean,
   away: readonly string[],
 ): Outlook['calls'] {
-  const { machine = '', declared = [], resolved = {} } = facts.traffic ?? {};
-  const [named, logged] = [errors.flatMap(mentionsOf), facts.errors.flatMap(mentionsOf)];
+  const { machine = '', declared = [], resolved = {}, subjects = {} } = facts.traffic ?? {};
+  // The name of a container that is down does not resolve, and such an error has no port.
+  const calledIn = (error: LoggedError): readonly string[] => [
+    ...mentionsOf(error),
+    ...[hostNameIn(error) ?? ''].filter((name) => Object.hasOwn(subjects, name)),
+  ];
+  const [named, logged] = [errors.flatMap(calledIn), facts.errors.flatMap(calledIn)];
   const isCut = errors.some((error) => mentionsOf(error).length === 0 && says(error, /connect|time|unreachable/i));
   return [...new Set([...facts.peers.map(({ address }) => address), ...declared, ...logged, ...away])].map((address) => {
     const peer = facts.peers.find((each) => each.address === address);
@@ -100,10 +105,11 @@ function callsOf(
       ['waiting', isWaiting && isAwaited(address, facts)],
     ];
     const sign = signs.find(([, holds]) => holds)?.[0];
-    const namedAt = errors.filter((error) => mentionsOf(error).includes(address)).map(({ lastAt }) => lastAt);
+    const namedAt = errors.filter((error) => calledIn(error).includes(address)).map(({ lastAt }) => lastAt);
     const isKnown = peer !== undefined || declared.includes(address);
     return {
       address: onMachine(resolved[address] ?? address, machine),
+      ...(Object.hasOwn(subjects, address) && { subject: subjects[address] }),
       sign,
       isKnown,
       ...(isNamed && { namedMs: Math.max(0, facts.at - Math.max(...namedAt)) }),

@@ -100,11 +100,15 @@ export function testimonyOf(
 ): Testimony | undefined {
   if (outlook === undefined) return undefined;
   const { signs, calls, words, timeline } = outlook;
-  const found = calls.map(({ address, ...call }) => ({ call, address, callees: placesAt(address, own.host, places) }));
+  const found = calls.map(({ address, subject, ...call }) => {
+    const here = places.filter((each) => each.subject === subject);
+    return { call, address, callees: here.length > 0 ? here : placesAt(address, own.host, places) };
+  });
   const byAddress = found.flatMap(({ call, address, callees }) =>
     callees.map(
-      ({ subject, listens }): Lead => ({
+      ({ subject, component, listens }): Lead => ({
         ...call,
+        isKnown: call.isKnown || own.calls.includes(component),
         subject,
         address: listenersFor(address).find((each) => listens.includes(each)),
       }),

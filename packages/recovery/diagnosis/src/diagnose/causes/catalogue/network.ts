@@ -17,10 +17,17 @@ import {
   says,
   system,
 } from '../cause-entry.js';
-import type { CauseFacts, DependencyFacts } from '../facts.js';
+import type { CauseFacts, DependencyFacts, LoggedError } from '../facts.js';
 import { addressesIn, hostNameIn, hostOf } from '../log/mentions.js';
 import { describeWait, isAwaited, stalledServer, TIMEOUT } from '../waiting.js';
 import { isBug } from './deployment.js';
+
+/** Docker forgets the name of a container while that is down. Python does not say which name has failed. */
+function goneContainerIn(error: LoggedError, facts: CauseFacts): DependencyFacts | undefined {
+  const name = hostNameIn(error);
+  const gone = othersOf(facts).filter(({ state, isFoundByName }) => state === 'down' && isFoundByName);
+  return name === undefined ? gone[0] : gone.find(({ addresses }) => addresses.includes(name));
+}
 
 export const nameNotResolved: CauseEntry = {
   name: 'dns-failure',
@@ -33,7 +40,9 @@ export const nameNotResolved: CauseEntry = {
     /\bENOTFOUND\b|\bEAI_[A-Z]|name or service not known|failure in name resolution|no such host|UnknownHost|UnresolvedAddress|gaierror|NXDOMAIN/,
     /no address associated|(?:not|failed to|unable to|can't) (?:resolve|translate) (?:host|address|')|could not be resolved|host not found|\blookup \S{1,100} on /,
   ),
-  fromError(error, { peers }) {
+  fromError(error, facts) {
+    if (goneContainerIn(error, facts) !== undefined) return undefined;
+    const { peers } = facts;
     const named = hostNameIn(error);
     const peer = peers.find(({ address, reach }) => (named === undefined ? reach === 'unresolved' : hostOf(address) === named));
     if (peer?.reach === 'accepted') return undefined;
@@ -222,8 +231,11 @@ export const dependencyDown: CauseEntry = {
   afterChange: 'abrupt',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
   confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
-  clue: anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY),
+  clue: anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY, nameNotResolved.clue!),
   fromError(error, facts) {
+    const gone = says(error, nameNotResolved.clue!) ? goneContainerIn(error, facts) : undefined;
+    if (gone !== undefined) return downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined));
+    if (![UNREACHABLE, BROKEN, ANSWERS_BADLY].some((clue) => says(error, clue))) return undefined;
     if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
     const socket = pathsOf(error, facts).find(({ path }) => /sock|\.s\.PGSQL/.test(path));
     if (socket !== undefined) return says(error, /denied/i) ? undefined : downCallee(calleeAt(socket.path, facts), 'said');
