@@ -26,6 +26,7 @@ import { EXIT } from '../exit-codes.js';
 import type { QueryOptions } from '../flag-values.js';
 import { backupLines, databaseBackupLines } from '../output/backup-status.js';
 import {
+  callTable,
   type InstanceRow,
   instanceRows,
   instanceTable,
@@ -195,6 +196,7 @@ function show(terminal: Terminal, report: Report): void {
     members.length === 0 ? [] : table(paint, members, agent),
     instances.length === 0 ? [] : instanceTable(paint, instances, components, agent),
     roleTable(paint, conditions),
+    agent?.subjects.some(({ isOwned }) => isOwned) ? callTable(paint, conditions) : [],
   ];
   for (const lines of tables.filter(({ length }) => length > 0)) {
     for (const line of lines) terminal.line(line);

@@ -151,7 +151,7 @@ async function lookOnce(dataDir: string, { json }: StartOptions): Promise<number
 }
 
 async function printDeclaration(dataDir: string): Promise<number> {
-  const { text, warnings } = await declarationText(resolve(dataDir));
+  const { text, warnings } = await declarationText(resolve(dataDir), quietRuntime());
   for (const warning of warnings) console.error(printable(`reknit: ${warning}`));
   process.stdout.write(text);
   return EXIT.ok;

@@ -147,6 +147,12 @@ export function stayLines(paint: Paint, { subject, files, isMovable, heldBy }: S
   return [`  ${paint.dim('stays')}  ${subject}  ${sayKeptFiles(subject, files).text}`];
 }
 
+/** Nobody has declared whom a unit or a container calls, so `status` shows what was seen. */
+export function callTable(paint: Paint, conditions: readonly HealthCondition[]): readonly string[] {
+  const rows = conditions.flatMap(({ name, calls }) => (calls === undefined ? [] : [[paint.bold(name), calls.toSorted().join(', ')]]));
+  return rows.length === 0 ? [] : titledTable(paint, ['service', 'calls'], rows);
+}
+
 /** Lists the instances of all databases, on all hosts. The only instance of a single machine has no role worth a row. */
 export function roleTable(paint: Paint, conditions: readonly HealthCondition[]): readonly string[] {
   const roles = conditions.flatMap(({ roles = [] }) => (roles.length === 1 && roles[0]!.host === undefined ? [] : roles));

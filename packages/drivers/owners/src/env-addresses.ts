@@ -22,6 +22,6 @@ export function addressesInEnv(env: Variables): readonly string[] {
     const isHost = prefix !== undefined && /^[\w.-]+$/.test(value);
     const [kind = '', host, stated] = isHost ? [prefix, value, env[`${prefix}PORT`]] : (SERVER_URL.exec(value)?.slice(1) ?? []);
     const port = /^\d{2,5}$/.test(stated ?? '') ? stated : USUAL_PORTS.find(([words]) => words.test(kind))?.[1];
-    return host === undefined ? [] : port === undefined ? host : `${host}:${port}`;
+    return host === undefined ? [] : port === undefined ? host : `${host === 'localhost' ? '127.0.0.1' : host}:${port}`;
   });
 }

@@ -25,18 +25,29 @@ export interface OwnedFinding {
   readonly lastWords?: string;
 }
 
-interface ExamineOptions {
+export interface LookOptions {
   readonly runtime: Runtime;
   readonly owners?: Owners;
+}
+
+interface ExamineOptions extends LookOptions {
   /** What the caller knows to be wrong with components that run. */
   readonly symptoms?: ReadonlyMap<string, string>;
 }
 
-/** It asks no probe, and closes the owners. Name only the services that may be broken, because the output of each is read. */
-export async function examineOwned(
+interface Watched {
+  readonly driver: OwnedDriver;
+  readonly instances: Instances;
+  /** One for each component. */
+  readonly services: readonly { subject: string; report: OwnerReport; ended: Promise<ProcessEnd> | undefined }[];
+}
+
+/** Watches these components for as long as the work takes, and then closes the owners. */
+export async function withOwnedDriver<Result>(
   components: readonly ProcessComponent[],
-  { runtime, owners, symptoms }: ExamineOptions,
-): Promise<readonly OwnedFinding[]> {
+  { runtime, owners }: LookOptions,
+  work: (watched: Watched) => Promise<Result>,
+): Promise<Result> {
   const directory = mkdtempSync(join(tmpdir(), 'reknit-'));
   const instances = new Instances({ runtime, components, directory, instruments: createInstruments() });
   const driver = new OwnedDriver(instances, owners);
@@ -44,20 +55,26 @@ export async function examineOwned(
   try {
     const reports = await Promise.all(subjects.map((subject) => firstReport(driver, subject)));
     // A cause may lie in a neighbour, so all are watched before one is examined.
-    const ends = subjects.map((subject, at) => watch(driver, subject, reports[at]!));
-    return await Promise.all(
-      subjects.map(async (subject, at) => ({
-        component: components[at]!.name,
-        report: reports[at]!,
-        ...(await examine({ driver, instances }, subject, reports[at]!, ends[at], symptoms?.get(components[at]!.name))),
-      })),
-    );
+    const services = subjects.map((subject, at) => ({ subject, report: reports[at]!, ended: watch(driver, subject, reports[at]!) }));
+    return await work({ driver, instances, services });
   } finally {
     driver.end();
     instances.end();
     rmSync(directory, { recursive: true, force: true });
   }
 }
+
+/** It asks no probe, and closes the owners. Name only the services that may be broken, because the output of each is read. */
+export const examineOwned = (components: readonly ProcessComponent[], options: ExamineOptions): Promise<readonly OwnedFinding[]> =>
+  withOwnedDriver(components, options, (watched) =>
+    Promise.all(
+      watched.services.map(async ({ subject, report, ended }, at) => ({
+        component: components[at]!.name,
+        report,
+        ...(await examine(watched, subject, report, ended, options.symptoms?.get(components[at]!.name))),
+      })),
+    ),
+  );
 
 async function firstReport(driver: OwnedDriver, subject: string): Promise<OwnerReport> {
   await driver.awaitOwner(subject, 0, FIRST_REPORT_MS);
@@ -68,7 +85,7 @@ const watch = (driver: OwnedDriver, subject: string, { invocation }: OwnerReport
   invocation && new Promise((resolve) => driver.watch(subject, invocation.process, resolve));
 
 async function examine(
-  { driver, instances }: { readonly driver: OwnedDriver; readonly instances: Instances },
+  { driver, instances }: Watched,
   subject: string,
   { invocation }: OwnerReport,
   ended: Promise<ProcessEnd> | undefined,

@@ -10,14 +10,23 @@ import {
   type Owners,
   pidsOf,
 } from '@reknit/owners';
+import type { Runtime } from '@reknit/runtime';
 import { readAgentConfig } from '../cluster/layout/agent-config.js';
 import { inOneLine, pagesLines } from './channel-flags.js';
 import { lacksOf, requireOwner } from './lacks.js';
+import { type Calls, seenCalls, withoutCycles } from './seen-calls.js';
 import { settingsOfWatch } from './watch-settings.js';
 
 const HEAD = `# The services that "reknit watch" has found. Add probes where you want them. What you remove is found again, unless it is ignored.
 # Give this file to a running watch with  reknit apply -f FILE , or start it with  reknit up -d -f FILE .
 # Nothing is restarted unless a component says  recover: { mode: active } ; see docs/watch.md.`;
+
+interface Entry {
+  readonly component: string;
+  readonly lines: readonly string[];
+  /** The components that its owner says it needs. */
+  readonly required: readonly string[];
+}
 
 const WEB_PORTS = [80, 3000, 5000, 8000, 8080];
 
@@ -28,6 +37,7 @@ const WEB_PORTS = [80, 3000, 5000, 8000, 8080];
  */
 export async function declarationText(
   dataDir: string,
+  runtime: Runtime,
   owners: Owners = createOwners(),
 ): Promise<{ text: string; warnings: readonly string[] }> {
   const config = readAgentConfig(dataDir);
@@ -37,7 +47,7 @@ export async function declarationText(
   requireOwner(discovery, lacks);
   const services = discovery.services.filter((each) => !isIgnoredService(watch, each));
   const listeners = listenersSeenBy('self');
-  const entryOf = async ({ kind, name, component }: FoundService): Promise<string> => {
+  const entryOf = async ({ kind, name, component }: FoundService): Promise<Entry> => {
     const [state, declared] = await Promise.all([owners[kind].read(name), owners[kind].declaration(name)]);
     const addresses =
       kind === 'unit'
@@ -49,25 +59,37 @@ export async function declarationText(
           );
     const web = addresses.find(({ port }) => WEB_PORTS.includes(port));
     const probe = web === undefined ? addresses[0] && `tcp: "${addresses[0].address}"` : `http: "http://${web.address}/"`;
-    // Compose refuses a cycle of dependencies, as Reknit does. systemd allows one.
     const needs = services.filter(
-      (other) => kind === 'container' && other.kind === kind && declared?.requires.includes(other.name),
+      (other) => other.kind === kind && declared?.requires.includes(other.name),
     );
     const remark =
       declared?.hasHealthCheck === true ? '    # Its own health check is its probe.' : probe && `    # detect: [{ ${probe} }]`;
-    const dependsOn =
-      needs.length > 0
-        ? `    recover: { dependsOn: [${needs.map((other) => inOneLine(other.component)).join(', ')}] }`
-        : undefined;
-    return [`  ${inOneLine(component)}:`, `    ${kind}: ${inOneLine(name)}`, remark, dependsOn].filter(Boolean).join('\n');
+    const lines = [`  ${inOneLine(component)}:`, `    ${kind}: ${inOneLine(name)}`, ...(remark ? [remark] : [])];
+    return { component, lines, required: needs.map((other) => other.component) };
   };
   const entries = await Promise.all(services.map(entryOf));
-  const { template: _, ...fields } = watch;
+  const { template, ...fields } = watch;
+  const calls = await seenCalls(services, { dataDir, template, runtime, owners });
   const settings = [
     ...(config?.isOfWatch === true ? [`data: ${inOneLine(dataDir)}`] : []),
     `watch: ${Object.keys(fields).length === 0 ? true : inOneLine(fields)}`,
     ...pagesLines(pages),
   ];
-  const text = [HEAD, ...settings, entries.length === 0 ? 'components: {}' : 'components:', ...entries, ''].join('\n');
+  const text = [HEAD, ...settings, entries.length === 0 ? 'components: {}' : 'components:', ...linesOf(entries, calls), ''].join('\n');
   return { text, warnings: lacks.map((lack) => lack.text) };
+}
+
+function linesOf(entries: readonly Entry[], seen: Calls): readonly string[] {
+  const required = new Map(entries.map((each) => [each.component, each.required]));
+  const calls = new Map([...required].map(([name, own]) => [name, [...new Set([...own, ...(seen.get(name) ?? [])])].sort()]));
+  const kept = withoutCycles(calls, required);
+  return entries.flatMap(({ component, lines }) => {
+    const needs = kept.get(component)!;
+    const others = calls.get(component)!.filter((name) => !needs.includes(name));
+    return [
+      ...lines,
+      ...(needs.length > 0 ? [`    recover: { dependsOn: [${needs.map(inOneLine).join(', ')}] }`] : []),
+      ...(others.length > 0 ? [`    # It calls ${others.join(', ')}, but as a dependency that would form a cycle.`] : []),
+    ];
+  });
 }

@@ -42,7 +42,7 @@ export { messageIn, withoutTimestamp } from './diagnose/causes/log/prefixes.js';
 export { firstOfEach, joinFacts, withEarlier } from './diagnose/chain/gather-facts.js';
 export type { ChainEnd } from './diagnose/chain/last-program.js';
 export { explainsLess, isSpecific } from './diagnose/chain/links.js';
-export { placesAt } from './diagnose/chain/testimony.js';
+export { listenersFor, placesAt } from './diagnose/chain/testimony.js';
 export type { TraceResult } from './diagnose/chain/trace.js';
 export { withoutText } from './diagnose/chain/withhold.js';
 export { withCodedFindings } from './diagnose/coded-findings.js';

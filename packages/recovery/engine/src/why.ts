@@ -127,6 +127,7 @@ export function whyOf(known: Known, subject?: string): Why {
     ...asked.flatMap((each) => describeCallees(each, known.conditions)),
     ...(subject === undefined ? [] : known.status.subjects.filter((each) => concerns(each.subject)).flatMap(describeStay)),
     ...situation({ ...known, conditions: unasked }, { concerns, covered }, at - lastNews, form),
+    ...(known.status.subjects.some(({ isOwned }) => isOwned) ? asked.flatMap((each) => describeCalls(each, known.conditions)) : []),
   ];
   const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
   return {
@@ -140,6 +141,16 @@ export function whyOf(known: Known, subject?: string): Why {
     notices: noticesAmong(conditions),
     ...(restraints.length > 0 && { restraints }),
   };
+}
+
+/** Nobody has declared the calls of a unit or a container, so the answer tells what was seen. */
+function describeCalls({ name, calls = [] }: HealthCondition, all: readonly HealthCondition[]): readonly string[] {
+  const callers = all.flatMap((each) => (each.calls?.includes(name) ? each.name : []));
+  const parts = [
+    ...(callers.length > 0 ? [`is called by ${callers.toSorted().join(', ')}`] : []),
+    ...(calls.length > 0 ? [`calls ${calls.toSorted().join(', ')}`] : []),
+  ];
+  return parts.length === 0 ? [] : [`${name} ${parts.join(', and ')}`];
 }
 
 /** Returns the other components whose failure is put down to a change of one of these. */

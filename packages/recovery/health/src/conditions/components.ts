@@ -72,8 +72,14 @@ function withCause(
   const isOverlong =
     instance.isLasting === true &&
     all.some(({ component, state, isLasting }) => component === cause.name && state === 'starting' && isLasting);
-  return { ...instance, causedBy: cause.id, isExpected: cause.expected === true && !isSideEffect && !isOverlong };
+  const isExpected = cause.expected === true && !isSideEffect && !isOverlong && !isStoppedAtOwner(cause, hosts);
+  return { ...instance, causedBy: cause.id, isExpected };
 }
+
+/** systemd and Docker do not warn that others need what they stop. Only a maintenance says that somebody knows. */
+const isStoppedAtOwner = ({ name, isStopped }: HealthCondition, hosts: readonly HostEvidence[]): boolean =>
+  isStopped === true &&
+  hosts.some((host) => host.report?.subjects.some((each) => each.component === name && each.isOwned && !isInMaintenance(each, host)));
 
 function judgeComponent(instances: readonly KnownSubject[], hosts: readonly HealthCondition[]): Judgement {
   const times = instances.flatMap(({ evidenceAt }) => evidenceAt ?? []);

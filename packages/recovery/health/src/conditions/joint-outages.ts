@@ -7,13 +7,17 @@ import { causeChain, type HealthCondition } from './condition.js';
 
 /** The probes of a chain notice one failure within this time, even if each has to wait for its timeout. */
 const TOGETHER_MS: Millis = 30_000;
+/** Without a probe, a caller fails only when its next client comes. */
+const NEXT_CLIENT_MS: Millis = 120_000;
 
-const isDown = ({ kind, outage, expected }: HealthCondition): boolean => kind === 'component' && outage === true && !expected;
+const isDown = ({ kind, outage, failsClients, expected }: HealthCondition): boolean =>
+  kind === 'component' && (outage ?? failsClients) === true && !expected;
 
 /** True if the one calls the other, directly or not, and both went down at about the same time. A circle has no caller. */
 export function failsWith(caller: HealthCondition, callee: HealthCondition, all: readonly HealthCondition[]): boolean {
   if (!isDown(caller) || !isDown(callee) || caller.since === undefined || callee.since === undefined) return false;
-  if (Math.abs(caller.since - callee.since) > TOGETHER_MS) return false;
+  const laterMs = caller.since - callee.since;
+  if (laterMs < -TOGETHER_MS || laterMs > (caller.failsClients ? NEXT_CLIENT_MS : TOGETHER_MS)) return false;
   return calleesOf(caller.name, all).includes(callee.name) && !calleesOf(callee.name, all).includes(caller.name);
 }
 
@@ -23,8 +27,10 @@ export function withJointOutages(components: readonly HealthCondition[]): readon
   return components.map((condition) => {
     const { causedBy, calls, rootCause } = condition;
     if (causedBy !== undefined || calls === undefined || !isDown(condition)) return condition;
-    if ((rootCause?.change ?? rootCause?.blamed) !== undefined || isSpecific(rootCause)) return condition;
+    const { change, blamed } = rootCause ?? {};
+    if (change !== undefined || isSpecific(rootCause) || (blamed !== undefined && !condition.failsClients)) return condition;
     const callee = calleesOf(condition.name, components)
+      .filter((name) => blamed === undefined || blamed.name === name)
       .flatMap((name) => down.filter((each) => each.name === name))
       .find((each) => failsWith(condition, each, components) && !causeChain(each, components).includes(condition));
     return callee === undefined ? condition : { ...condition, causedBy: callee.id };

@@ -21,7 +21,7 @@ export function withRootCauses(
         own,
         callers.filter((each) => blamedBy(each) === own.name && isCertain(each)),
       );
-    const failing = instances.filter(({ state }) => state === 'down');
+    const failing = instances.filter(isFailing);
     // An instance that has not been examined yet is taken to fail like the others.
     const isExplained = failing.every((each) => each.rootCause === undefined || callers.includes(each));
     const [blamed] = isExplained ? failing.flatMap((each) => blamedBy(each) ?? []) : [];
@@ -46,8 +46,11 @@ const failsApart = ({ rootCause: own }: KnownSubject, dependency: readonly Known
   (own.location === 'host' || own.location === 'deployment') &&
   dependency.every(({ rootCause, isJob }) => !isJob && rootCause?.name !== own.name);
 
-function blamedBy({ rootCause, state, component, isExpected }: KnownSubject): string | undefined {
-  if (state !== 'down' || isExpected || rootCause === undefined) return undefined;
+const isFailing = ({ state, clients }: KnownSubject): boolean => state === 'down' || clients === 'fails-some';
+
+function blamedBy(subject: KnownSubject): string | undefined {
+  const { rootCause, component, isExpected } = subject;
+  if (!isFailing(subject) || isExpected || rootCause === undefined) return undefined;
   if (rootCause.confidence !== 'confirmed' && rootCause.chain === undefined) return undefined;
   const { location, blamed } = rootCause;
   return location === 'dependency' && blamed?.kind === 'component' && blamed.name !== component ? blamed.name : undefined;

@@ -87,7 +87,7 @@ export function followEpisodes(before: Episodes, { now, conditions, alarms }: Si
 
 /** An outage needs a page that says so. A component is covered through its present cause only, because it may have failed anew. */
 export function covers(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {
-  if (condition.outage === true && !alarm.isOutage) return false;
+  if (condition.outage === true && !alarm.isOutage && !isOtherLink(alarm, condition, all)) return false;
   if (isLossInSeries(condition) && alarm.alertCode === 'host.unsteady-now') return false;
   const [, ...causes] = causeChain(condition, all);
   if (alarm.conditions[0] === condition.id) return true;
@@ -101,6 +101,10 @@ export function covers(alarm: Alarm, condition: HealthCondition, all: readonly H
   const isLostStore = condition.kind === 'store' && condition.outage === true;
   return !isLostStore && causes.some(({ id }) => alarm.conditions.includes(id));
 }
+
+/** The links of one chain fail different shares of their clients, and the page about any of them is critical already. */
+const isOtherLink = ({ conditions: [lead] }: Alarm, { id, failsClients }: HealthCondition, all: readonly HealthCondition[]): boolean =>
+  failsClients === true && lead !== id && all.some((each) => each.id === lead && each.failsClients);
 
 /** The failure that the page is about was traced to this condition, or to its cause. */
 function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {

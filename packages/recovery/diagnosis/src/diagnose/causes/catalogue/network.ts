@@ -24,6 +24,7 @@ import { isBug } from './deployment.js';
 
 /** Docker forgets the name of a container while that is down. Python does not say which name has failed. */
 function goneContainerIn(error: LoggedError, facts: CauseFacts): DependencyFacts | undefined {
+  if (!says(error, nameNotResolved.clue!)) return undefined;
   const name = hostNameIn(error);
   const gone = othersOf(facts).filter(({ state, isFoundByName }) => state === 'down' && isFoundByName);
   return name === undefined ? gone[0] : gone.find(({ addresses }) => addresses.includes(name));
@@ -188,6 +189,8 @@ const BROKEN =
 const ANSWERS_BADLY =
   /(?:(?<!requests fail with )status|code|HTTP|error|returned|answered|responded)\W{1,3}(?:50[0234]|429)\b|bad gateway|service unavailable|too many requests|rate limit/i;
 
+const OF_CALL = anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY);
+
 const isDown = ({ state }: DependencyFacts): boolean => state === 'down' || state === 'failing';
 const isUnreachable = ({ peer, dependency }: Pick<Callee, 'peer' | 'dependency'>): boolean =>
   dependency === undefined || dependency.state === 'unknown'
@@ -231,11 +234,11 @@ export const dependencyDown: CauseEntry = {
   afterChange: 'abrupt',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
   confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
-  clue: anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY, nameNotResolved.clue!),
+  clue: anyOf(OF_CALL, nameNotResolved.clue!),
   fromError(error, facts) {
-    const gone = says(error, nameNotResolved.clue!) ? goneContainerIn(error, facts) : undefined;
-    if (gone !== undefined) return downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined));
-    if (![UNREACHABLE, BROKEN, ANSWERS_BADLY].some((clue) => says(error, clue))) return undefined;
+    const gone = goneContainerIn(error, facts);
+    if (gone !== undefined || !says(error, OF_CALL))
+      return gone && downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined));
     if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
     const socket = pathsOf(error, facts).find(({ path }) => /sock|\.s\.PGSQL/.test(path));
     if (socket !== undefined) return says(error, /denied/i) ? undefined : downCallee(calleeAt(socket.path, facts), 'said');
