@@ -21,7 +21,8 @@ const CALLS = {
   psql: () => promisify(execFile)(globSync('/usr/lib/postgresql/*/bin/psql')[0], ['-U', 'postgres', '-c', 'select 1']),
   http: (host, port) =>
     new Promise((resolve, reject) => {
-      const answered = ({ statusCode }) => (statusCode === 200 ? resolve() : reject(new Error(`the answer has status ${statusCode}`)));
+      const answered = ({ statusCode }) =>
+        statusCode === 200 ? resolve() : reject(new Error(`the answer has status ${statusCode}`));
       get({ host, port, agent: false }, (answer) => answered(answer.resume())).on('error', reject);
     }),
 };

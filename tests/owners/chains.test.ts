@@ -44,7 +44,10 @@ beforeAll(async () => {
   machine = await Machine.boot({ services: ['docker', 'postgresql'], images: ['app'] });
   for (const [port, call] of Object.entries(SERVERS)) await machine.write(`/srv/calls/${port}`, call);
   await machine.write('/srv/shop/docker-compose.yml', JSON.stringify({ services: SHOP }));
-  await machine.write('/etc/nginx/sites-enabled/default', 'server { listen 80; location / { proxy_pass http://127.0.0.1:3000; } }');
+  await machine.write(
+    '/etc/nginx/sites-enabled/default',
+    'server { listen 80; location / { proxy_pass http://127.0.0.1:3000; } }',
+  );
   await machine.write('/srv/page', '#!/bin/sh\n(cat; echo) >>/root/pages');
   const units = Object.entries(UNITS).map(([name, port]) => `systemd-run -q --unit ${name} node /srv/app.mjs ${port}`);
   await machine.run(`cp ${CHECKOUT}/tests/owners/calling-app.mjs /srv/app.mjs; chmod +x /srv/page
@@ -53,7 +56,9 @@ beforeAll(async () => {
     systemctl start nginx; cd /srv/shop; docker-compose up -d`);
   const ports = '80 3001 3003 4003';
   await vi.waitFor(() => machine.run(`for port in ${ports}; do curl -fs 127.0.0.1:$port; done`), SOON);
-  await machine.run(`for port in ${ports}; do (while sleep 1; do curl -s -m 5 127.0.0.1:$port & done) >/dev/null 2>&1 & sleep 0.2; done`);
+  await machine.run(
+    `for port in ${ports}; do (while sleep 1; do curl -s -m 5 127.0.0.1:$port & done) >/dev/null 2>&1 & sleep 0.2; done`,
+  );
 }, 600_000);
 afterAll(() => machine.stop());
 

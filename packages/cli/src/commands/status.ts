@@ -196,7 +196,7 @@ function show(terminal: Terminal, report: Report): void {
     members.length === 0 ? [] : table(paint, members, agent),
     instances.length === 0 ? [] : instanceTable(paint, instances, components, agent),
     roleTable(paint, conditions),
-    agent?.subjects.some(({ isOwned }) => isOwned) ? callTable(paint, conditions) : [],
+    callTable(paint, conditions, agent),
   ];
   for (const lines of tables.filter(({ length }) => length > 0)) {
     for (const line of lines) terminal.line(line);

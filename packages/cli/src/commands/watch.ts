@@ -91,7 +91,10 @@ export async function watch({ once, print, detach, enable, disable, ...flags }: 
 }
 
 /** A new channel starts a stopped watch, and an ignored name does not. */
-async function endsAfterEdit(dataDir: string, flags: Pick<WatchOptions, 'page' | 'heartbeat' | 'json'> & { readonly detach: boolean | undefined }): Promise<boolean> {
+async function endsAfterEdit(
+  dataDir: string,
+  flags: Pick<WatchOptions, 'page' | 'heartbeat' | 'json'> & { readonly detach: boolean | undefined },
+): Promise<boolean> {
   const isRunning = await isAgentRunning(dataDir);
   const starts = !isRunning && Boolean(flags.detach || flags.page || flags.heartbeat);
   terminalFor(flags).line(starts ? '' : isRunning ? '  The running watch uses these settings now.' : NOT_RUNNING);

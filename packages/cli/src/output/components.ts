@@ -148,8 +148,15 @@ export function stayLines(paint: Paint, { subject, files, isMovable, heldBy }: S
 }
 
 /** Nobody has declared whom a unit or a container calls, so `status` shows what was seen. */
-export function callTable(paint: Paint, conditions: readonly HealthCondition[]): readonly string[] {
-  const rows = conditions.flatMap(({ name, calls }) => (calls === undefined ? [] : [[paint.bold(name), calls.toSorted().join(', ')]]));
+export function callTable(
+  paint: Paint,
+  conditions: readonly HealthCondition[],
+  agent: AgentStatus | undefined,
+): readonly string[] {
+  if (agent?.subjects.some(({ isOwned }) => isOwned) !== true) return [];
+  const rows = conditions.flatMap(({ name, calls }) =>
+    calls === undefined ? [] : [[paint.bold(name), calls.toSorted().join(', ')]],
+  );
   return rows.length === 0 ? [] : titledTable(paint, ['service', 'calls'], rows);
 }
 

@@ -16,7 +16,7 @@ function service(name: string, { listens = [], env = {}, requires = [], address,
   const [project, alias] = name.split('/');
   const wiring = { kind, name, requires, networks: alias ? [project] : [], aliases: [alias], publishedPorts: [], ...container };
   const network = address && { pid: isDown ? undefined : 1, addresses: [address], publishedPorts: new Map() };
-  const managed = { component: { name }, instance: { subject: name, env, args: [] } };
+  const managed = { component: { name, command: [] }, instance: { subject: name, env, args: [] } };
   return { view: { managed, owned: { wiring, network } }, recorder: { habits } };
 }
 

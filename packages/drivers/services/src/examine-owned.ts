@@ -55,7 +55,11 @@ export async function withOwnedDriver<Result>(
   try {
     const reports = await Promise.all(subjects.map((subject) => firstReport(driver, subject)));
     // A cause may lie in a neighbour, so all are watched before one is examined.
-    const services = subjects.map((subject, at) => ({ subject, report: reports[at]!, ended: watch(driver, subject, reports[at]!) }));
+    const services = subjects.map((subject, at) => ({
+      subject,
+      report: reports[at]!,
+      ended: watch(driver, subject, reports[at]!),
+    }));
     return await work({ driver, instances, services });
   } finally {
     driver.end();
@@ -65,7 +69,10 @@ export async function withOwnedDriver<Result>(
 }
 
 /** It asks no probe, and closes the owners. Name only the services that may be broken, because the output of each is read. */
-export const examineOwned = (components: readonly ProcessComponent[], options: ExamineOptions): Promise<readonly OwnedFinding[]> =>
+export const examineOwned = (
+  components: readonly ProcessComponent[],
+  options: ExamineOptions,
+): Promise<readonly OwnedFinding[]> =>
   withOwnedDriver(components, options, (watched) =>
     Promise.all(
       watched.services.map(async ({ subject, report, ended }, at) => ({

@@ -59,9 +59,7 @@ export async function declarationText(
           );
     const web = addresses.find(({ port }) => WEB_PORTS.includes(port));
     const probe = web === undefined ? addresses[0] && `tcp: "${addresses[0].address}"` : `http: "http://${web.address}/"`;
-    const needs = services.filter(
-      (other) => other.kind === kind && declared?.requires.includes(other.name),
-    );
+    const needs = services.filter((other) => other.kind === kind && declared?.requires.includes(other.name));
     const remark =
       declared?.hasHealthCheck === true ? '    # Its own health check is its probe.' : probe && `    # detect: [{ ${probe} }]`;
     const lines = [`  ${inOneLine(component)}:`, `    ${kind}: ${inOneLine(name)}`, ...(remark ? [remark] : [])];
@@ -75,7 +73,9 @@ export async function declarationText(
     `watch: ${Object.keys(fields).length === 0 ? true : inOneLine(fields)}`,
     ...pagesLines(pages),
   ];
-  const text = [HEAD, ...settings, entries.length === 0 ? 'components: {}' : 'components:', ...linesOf(entries, calls), ''].join('\n');
+  const text = [HEAD, ...settings, entries.length === 0 ? 'components: {}' : 'components:', ...linesOf(entries, calls), ''].join(
+    '\n',
+  );
   return { text, warnings: lacks.map((lack) => lack.text) };
 }
 

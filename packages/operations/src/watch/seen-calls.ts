@@ -31,7 +31,10 @@ export async function seenCalls(services: readonly FoundService[], { dataDir, te
   return new Map([...looked].map(([name, callees]) => [name, [...new Set([...(calls?.get(name) ?? []), ...callees])]]));
 }
 
-async function askWatch(dataDir: string, services: readonly FoundService[]): Promise<{ calls: Calls; ageMs: number } | undefined> {
+async function askWatch(
+  dataDir: string,
+  services: readonly FoundService[],
+): Promise<{ calls: Calls; ageMs: number } | undefined> {
   const config = readAgentConfig(dataDir);
   if (config?.watch === undefined || !(await isAgentRunning(dataDir))) return undefined;
   const { agent, conditions } = await readStatus(clusterIn(dataDir), 'local');
@@ -42,7 +45,9 @@ async function askWatch(dataDir: string, services: readonly FoundService[]): Pro
     const watched = components.find((each) => each.name === name);
     return services.flatMap((each) => (watched?.[each.kind] === each.name ? each.component : []));
   };
-  const entries = conditions.flatMap(({ name, calls = [] }) => inFile(name).map((each) => [each, calls.flatMap(inFile)] as const));
+  const entries = conditions.flatMap(({ name, calls = [] }) =>
+    inFile(name).map((each) => [each, calls.flatMap(inFile)] as const),
+  );
   return { calls: new Map(entries), ageMs: Date.now() - agent.since };
 }
 

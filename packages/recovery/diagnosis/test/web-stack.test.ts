@@ -98,6 +98,38 @@ describe('a database that was stopped on request', () => {
   });
 });
 
+describe('without any probe', () => {
+  const UNPROBED = { probe: undefined, wellUntil: undefined };
+  const front = { ...UNPROBED, unserved: 'error', wellUntil: ONSET } as const;
+  const linksOf = async (stack: Stack) => (await trace(stack)).cause?.chain?.map(({ component }) => component);
+
+  test('the errors that a proxy passes on lead to its only upstream, although that logs nothing', async () => {
+    expect(await linksOf({ front, app: UNPROBED })).toEqual(['front', 'app']);
+    expect(await linksOf({ front, app: UNPROBED, blog: UNPROBED })).toBeUndefined();
+  });
+
+  test.each([
+    ['Error: getaddrinfo ENOTFOUND store', 'confirmed'],
+    ['socket.gaierror: [Errno -3] Temporary failure in name resolution', 'likely'],
+  ])('a stopped container is the root of "%s"', async (line, confidence) => {
+    const { dependencies, traffic } = factsOf('app', ['db']);
+    const app = {
+      ...{ ...UNPROBED, errors: logged(line), peers: [], traffic: { ...traffic!, declared: [], subjects: { store: 'db-1' } } },
+      dependencies: [{ ...dependencies[0]!, addresses: ['store'], state: 'down', isFoundByName: true } as const],
+    };
+    const { cause } = await trace({ front, app, db: 'stopped' });
+    expect(cause).toMatchObject({ summary: 'db-1: it does not serve: it was stopped by Ada', confidence });
+    expect(cause?.chain?.map(({ component }) => component)).toEqual(['front', 'app', 'db']);
+  });
+
+  test('a name that no container has is still a failure of DNS', () => {
+    const facts = factsOf('app', ['db']);
+    const dependencies = [{ ...facts.dependencies[0]!, addresses: ['store'], state: 'down', isFoundByName: true } as const];
+    const errors = logged('Error: getaddrinfo ENOTFOUND pay.example');
+    expect(findRootCause({ ...facts, ...UNPROBED, dependencies, errors })?.name).toBe('dns-failure');
+  });
+});
+
 describe('a wrong password', () => {
   const app = { errors: logged(`${CONNECTING} ${FATAL}`) };
   const db = { errors: logged(`2030-01-31 14:05:00.539 UTC [319] ${FATAL}`) };

@@ -127,7 +127,9 @@ export function whyOf(known: Known, subject?: string): Why {
     ...asked.flatMap((each) => describeCallees(each, known.conditions)),
     ...(subject === undefined ? [] : known.status.subjects.filter((each) => concerns(each.subject)).flatMap(describeStay)),
     ...situation({ ...known, conditions: unasked }, { concerns, covered }, at - lastNews, form),
-    ...(known.status.subjects.some(({ isOwned }) => isOwned) ? asked.flatMap((each) => describeCalls(each, known.conditions)) : []),
+    ...(known.status.subjects.some(({ isOwned }) => isOwned)
+      ? asked.flatMap((each) => describeCalls(each, known.conditions))
+      : []),
   ];
   const restraints = known.status.subjects.filter((each) => concerns(each.subject)).flatMap(restraintsOf);
   return {

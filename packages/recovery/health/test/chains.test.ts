@@ -23,7 +23,14 @@ const fails = (clients: string, more: object = {}) => ({ clients, forMs: 5000, p
 const STOPPED = { activity: 'stopped', forMs: 6000, problem: { text: 'it was stopped' } };
 const tracedToDb = (...names: string[]) => ({
   rootCause: {
-    ...{ name: 'dependency-down', summary: 'db is stopped', nextStep: '', confidence: 'likely', location: 'dependency', evidence: [] },
+    ...{
+      name: 'dependency-down',
+      summary: 'db is stopped',
+      nextStep: '',
+      confidence: 'likely',
+      location: 'dependency',
+      evidence: [],
+    },
     blamed: { kind: 'component', name: 'db' },
     chain: [...names, 'db'].map((component) => ({ subject: `${component}-1`, component, text: '' })),
   },

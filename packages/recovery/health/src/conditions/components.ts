@@ -79,7 +79,9 @@ function withCause(
 /** systemd and Docker do not warn that others need what they stop. Only a maintenance says that somebody knows. */
 const isStoppedAtOwner = ({ name, isStopped }: HealthCondition, hosts: readonly HostEvidence[]): boolean =>
   isStopped === true &&
-  hosts.some((host) => host.report?.subjects.some((each) => each.component === name && each.isOwned && !isInMaintenance(each, host)));
+  hosts.some((host) =>
+    host.report?.subjects.some((each) => each.component === name && each.isOwned && !isInMaintenance(each, host)),
+  );
 
 function judgeComponent(instances: readonly KnownSubject[], hosts: readonly HealthCondition[]): Judgement {
   const times = instances.flatMap(({ evidenceAt }) => evidenceAt ?? []);

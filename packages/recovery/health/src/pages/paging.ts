@@ -103,8 +103,11 @@ export function covers(alarm: Alarm, condition: HealthCondition, all: readonly H
 }
 
 /** The links of one chain fail different shares of their clients, and the page about any of them is critical already. */
-const isOtherLink = ({ conditions: [lead] }: Alarm, { id, failsClients }: HealthCondition, all: readonly HealthCondition[]): boolean =>
-  failsClients === true && lead !== id && all.some((each) => each.id === lead && each.failsClients);
+const isOtherLink = (
+  { conditions: [lead] }: Alarm,
+  { id, failsClients }: HealthCondition,
+  all: readonly HealthCondition[],
+): boolean => failsClients === true && lead !== id && all.some((each) => each.id === lead && each.failsClients);
 
 /** The failure that the page is about was traced to this condition, or to its cause. */
 function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {

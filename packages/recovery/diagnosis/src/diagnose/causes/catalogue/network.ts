@@ -18,7 +18,7 @@ import {
   system,
 } from '../cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError } from '../facts.js';
-import { addressesIn, hostNameIn, hostOf } from '../log/mentions.js';
+import { addressesIn, hostNameIn, hostOf, portOf } from '../log/mentions.js';
 import { describeWait, isAwaited, stalledServer, TIMEOUT } from '../waiting.js';
 import { isBug } from './deployment.js';
 
@@ -227,6 +227,50 @@ const supportBeside = ({ relation }: DependencyFacts, { state, errors, probe }: 
     ? 'confirmed'
     : 'guessed';
 
+/** The callee is reached, but gives an error or breaks the connection. */
+function answeringBadly(error: LoggedError, callee: Callee, facts: CauseFacts): Finding | undefined {
+  const nextStep = say('fix.dependency-down.errors');
+  if (says(error, ANSWERS_BADLY)) {
+    return {
+      summary: say(
+        says(error, /\b429\b|too many requests|rate limit/i)
+          ? 'cause.dependency-down.rate-limit'
+          : 'cause.dependency-down.errors',
+        { service: callee.words },
+      ),
+      support: 'said',
+      blamed: callee.blamed,
+      nextStep,
+    };
+  }
+  // Its own clients break connections too.
+  if (callee.blamed === undefined || isSilent(facts)) return undefined;
+  return {
+    summary: say('cause.dependency-down.drops', { service: callee.words }),
+    support: 'guessed',
+    blamed: callee.blamed,
+    nextStep,
+  };
+}
+
+/** A proxy logs each error of its own, and passes on those of its upstream without a word. It may have only one. */
+function passedOnByProxy(facts: CauseFacts): Finding | undefined {
+  if (!facts.isProxy || facts.unserved !== 'error' || facts.errors.length > 0) return undefined;
+  const addresses = facts.traffic?.declared.filter(
+    (each) => !facts.traffic?.listens.some((own) => portOf(own.split('@')[0]!) === portOf(each)),
+  );
+  const callee = theOneOf([...othersOf(facts).map(componentCallee), ...(addresses ?? []).map((each) => calleeAt(each, facts))]);
+  const nextStep = say('fix.dependency-down.errors');
+  return (
+    callee && {
+      summary: say('cause.dependency-down.errors', { service: callee.words }),
+      support: 'guessed',
+      blamed: callee.blamed,
+      nextStep,
+    }
+  );
+}
+
 export const dependencyDown: CauseEntry = {
   name: 'dependency-down',
   precedence: 280,
@@ -247,28 +291,7 @@ export const dependencyDown: CauseEntry = {
     if (isUnreachable(callee)) return downCallee(callee, confirmedIf(isSpecific && error.countBefore === 0));
     if (says(error, UNREACHABLE))
       return callee.peer?.reach === 'accepted' && addressesIn(error).length > 0 ? undefined : downCallee(callee, 'said');
-    const nextStep = say('fix.dependency-down.errors');
-    if (says(error, ANSWERS_BADLY)) {
-      return {
-        summary: say(
-          says(error, /\b429\b|too many requests|rate limit/i)
-            ? 'cause.dependency-down.rate-limit'
-            : 'cause.dependency-down.errors',
-          { service: callee.words },
-        ),
-        support: 'said',
-        blamed: callee.blamed,
-        nextStep,
-      };
-    }
-    // Its own clients break connections too.
-    if (callee.blamed === undefined || isSilent(facts)) return undefined;
-    return {
-      summary: say('cause.dependency-down.drops', { service: callee.words }),
-      support: 'guessed',
-      blamed: callee.blamed,
-      nextStep,
-    };
+    return answeringBadly(error, callee, facts);
   },
   fromState(facts) {
     const dependency = othersOf(facts).find(isDown);
@@ -279,7 +302,8 @@ export const dependencyDown: CauseEntry = {
         ({ reach, connecting, usualConnections }) =>
           (reach === 'refused' || reach === 'silent') && connecting + usualConnections > 0,
       );
-    return peer && downCallee(calleeAt(peer.address, facts), peer.connecting > 0 ? 'observed' : 'guessed');
+    if (peer === undefined) return passedOnByProxy(facts);
+    return downCallee(calleeAt(peer.address, facts), peer.connecting > 0 ? 'observed' : 'guessed');
   },
   texts: {
     'cause.dependency-down': 'it depends on {name}, which is down',
