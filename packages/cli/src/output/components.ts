@@ -94,8 +94,8 @@ export function instanceTable(
   );
 }
 
-function paintState(paint: Paint, state: SubjectState, { slow, isUnprobed }: Partial<InstanceRow> = {}): string {
-  if (state === 'running' && isUnprobed) return 'running, not probed';
+function paintState(paint: Paint, state: SubjectState, { slow, isUnprobed, health }: Partial<InstanceRow> = {}): string {
+  if (state === 'running' && isUnprobed) return health?.clients === 'serves' ? paint.green('serving') : 'running, not probed';
   if (state === 'running') return paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'));
   return (state === 'down' ? paint.red : state === 'degraded' ? paint.yellow : paint.dim)(state);
 }

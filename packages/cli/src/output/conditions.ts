@@ -18,7 +18,7 @@ import type { Paint } from './terminal.js';
 export function conditionLines(paint: Paint, health: Health, conditions: readonly HealthCondition[]): readonly string[] {
   const has = (code: string): boolean => health === 'healthy' && conditions.some((each) => each.code === code);
   // Nobody knows whether a service is healthy that has no probe, or that keeps logging new errors.
-  const word = has('component.unprobed') || has('component.logs-errors') ? 'ok' : health;
+  const word = has('component.unprobed') || has('component.serving') || has('component.logs-errors') ? 'ok' : health;
   const colour =
     health === 'degraded' || has('component.logs-errors') ? paint.yellow : health === 'healthy' ? paint.green : paint.red;
   const problems = health === 'unreachable' ? [] : problemsAmong(conditions);

@@ -21,8 +21,9 @@ function age(ms: number): string {
 }
 
 function verdictOf(paint: Paint, service: LookedService, now: number): string {
-  const { state, reason, since, rootCause } = service;
-  if (state === 'healthy' || state === 'running') return `${state === 'healthy' ? paint.green(state) : state}, ${reason}`;
+  const { state, reason, since, rootCause, waiting } = service;
+  if (state === 'healthy' || state === 'running')
+    return `${state === 'healthy' ? paint.green(state) : state}, ${reason}${waiting === undefined ? '' : paint.dim(`; ${waiting}`)}`;
   if (!isBroken(service)) return paint.dim(reason);
   const how = state === 'down' && since !== undefined ? `down for ${age(now - since)}` : state;
   return `${paint.red(how)}: ${rootCause === undefined ? reason : describeRootCause(rootCause)}`;
@@ -53,7 +54,7 @@ function summaryOf({ services, lacks }: Look): string {
     ...(unknown > 0 ? [`The state of ${unknown} of ${all} is unknown.`] : []),
   ];
   if (sentences.length > 0) return sentences.join(' ');
-  const hint = unprobed === 0 ? '' : ' Without a probe a hang goes unnoticed; to add probes, begin with  reknit watch --print';
+  const hint = unprobed === 0 ? '' : ' One look misses most hangs; to follow how they treat their clients, run  reknit watch -d';
   return `No failure was found in ${all}${lacks.length > 0 ? ', as far as they could be seen' : ''}.${hint}`;
 }
 

@@ -117,6 +117,7 @@ export const MACHINE_OUTPUTS = {
           '`running` has no probe, so nobody knows whether it serves',
         ),
         reason: text(),
+        waiting: v.optional(text('the connections or requests that wait for it now, which may be in order')),
         since: v.optional(TIME),
         rootCause: v.optional(ROOT_CAUSE),
         facts: v.optional(list(BASE_FACT)),

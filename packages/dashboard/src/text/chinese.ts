@@ -44,6 +44,7 @@ export const CHINESE = {
   Done: '完成',
   Skipped: '已跳过',
   Running: '运行中',
+  Serving: '服务中',
   'Not reached': '尚未进行',
   Accepted: '已接受',
   Refused: '已拒绝',

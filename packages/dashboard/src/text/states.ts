@@ -20,7 +20,10 @@ export const CONDITIONS: Readonly<Record<HealthCondition['state'], Look>> = {
   unknown: ['plain', 'Unknown'],
 };
 
-export const conditionLook = ({ state, isStopped }: HealthCondition): Look => (isStopped ? SUBJECTS.stopped : CONDITIONS[state]);
+const SERVING: Look = ['ok', 'Serving'];
+
+export const conditionLook = ({ state, isStopped, code }: HealthCondition): Look =>
+  isStopped ? SUBJECTS.stopped : code === 'component.serving' ? SERVING : CONDITIONS[state];
 
 const SUBJECTS: Readonly<Record<SubjectState, Look>> = {
   running: ['ok', 'Running'],
@@ -35,8 +38,9 @@ const SUBJECTS: Readonly<Record<SubjectState, Look>> = {
   removed: ['plain', 'Removed'],
 };
 
-export function lookOf({ isReporting }: HostView, { state, isFenced }: SubjectView): Look {
+export function lookOf({ isReporting }: HostView, { state, isFenced, isServingClients }: SubjectView): Look {
   if (!isReporting) return CONDITIONS.unknown;
+  if (state === 'running' && isServingClients) return SERVING;
   return isFenced ? ['bad', 'Fenced'] : SUBJECTS[state];
 }
 

@@ -33,6 +33,7 @@ import type {
   Traffic,
 } from '@reknit/model';
 import { containerClientIn } from '@reknit/owners';
+import { isFront } from '@reknit/proxy';
 import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import { machineId } from './addresses.js';
 import { CallSurvey } from './calls/call-survey.js';
@@ -46,6 +47,7 @@ import { DiskTrends } from './disk-trends.js';
 import type { ExaminedInstance } from './examined-instance.js';
 import { recordingOf, secretsIn } from './finding-secrets.js';
 import { isJudgedByFiles } from './inspect-program.js';
+import { ListenerWatch } from './listener-watch.js';
 import { readOpenFiles } from './open-files.js';
 import { lookAtPolls } from './polls.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
@@ -131,6 +133,7 @@ export class Examiner {
   readonly #disks: DiskTrends = new DiskTrends();
   readonly #calls: CallSurvey = new CallSurvey();
   #map: { readonly at: number; readonly map: ServiceMap } | undefined;
+  readonly #listeners: ListenerWatch = new ListenerWatch();
   #timer: Timer | undefined;
   #state: 'waiting' | 'sampling' | 'ended' = 'waiting';
   #round = -1;
@@ -161,7 +164,7 @@ export class Examiner {
   }
 
   clientEvidence(subject: string): readonly ClientEvidence[] {
-    return this.#recorders.get(subject)?.clientEvidence ?? [];
+    return [...this.#listeners.evidenceOf(subject), ...(this.#recorders.get(subject)?.clientEvidence ?? [])];
   }
 
   measure(subject: string, from: number, until?: number): Measures | undefined {
@@ -264,6 +267,7 @@ export class Examiner {
   end(): void {
     this.#state = 'ended';
     this.#calls.end();
+    this.#listeners.end();
     this.#timer?.cancel();
   }
 
@@ -345,6 +349,25 @@ export class Examiner {
     });
   }
 
+  /** A managed database proves itself by writes, and a proxy of Reknit's only passes on what lies behind it. */
+  #followListeners(isDue: boolean): void {
+    if (this.#state === 'ended') return;
+    const instances = [...this.#recorders].flatMap(
+      ([
+        subject,
+        {
+          habits,
+          run: { component },
+        },
+      ]) =>
+        habits.sockets.length === 0 || component.replication !== undefined || component.policy.oneShot || isFront(component)
+          ? []
+          : { subject, sockets: habits.sockets, hasInnerCheck: habits.hasInnerCheck },
+    );
+    this.#listeners.follow(instances, this.#stamp());
+    if (isDue) this.#listeners.look(this.#stamp());
+  }
+
   async #sample(): Promise<void> {
     const round = Math.floor(this.#options.runtime.clock.now() / SAMPLE_EVERY_MS);
     const isDue = round !== this.#round;
@@ -364,6 +387,7 @@ export class Examiner {
       else if (isDue && recorder.isWriting) await recorder.readLogs(this.#viewOf(subject), true);
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
     }
+    this.#followListeners(isDue);
     await this.#finishSurveys();
     const isLearning = round % WATCHED_EVERY_ROUNDS === 0 || this.#recorders.values().some(({ isYoung }) => isYoung);
     if (isDue && isLearning && this.owned.size > 0) await this.#calls.look(new ServiceMap(this.#neighbours()), this.#stamp());

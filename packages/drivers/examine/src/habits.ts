@@ -55,6 +55,10 @@ export class Habits {
   ports: readonly number[] = [];
   /** Clients were connected to it at the last survey. */
   hasClients = false;
+  /** The descriptors of its sockets at the last survey. The list is replaced only when they change. */
+  sockets: readonly Descriptor[] = [];
+  /** Its owner checks its health from inside its container. */
+  hasInnerCheck = false;
   #listeners: string | undefined;
   /** It is present if its sockets are not those of this machine. */
   network: OwnNetwork | undefined;
@@ -88,11 +92,15 @@ export class Habits {
     this.noteProcesses(pids, descriptors);
     this.mounts = this.ownMounts(view, mounts);
     this.network = view.owned?.network;
+    this.hasInnerCheck = this.network !== undefined && view.owned?.healthCheck !== undefined;
     this.#leader = pids[0];
     const waits = waitsOf(pids);
     const sockets = descriptors.flatMap(({ target }) => (target.startsWith('socket:') ? [target] : [])).join();
     if (sockets === this.#sockets) this.#note({ at, waits, connections: this.#behaviours.at(-1)?.connections ?? [] });
-    else this.#unfinished = { at, waits, descriptors };
+    else {
+      this.#unfinished = { at, waits, descriptors };
+      this.sockets = descriptors.filter(({ target }) => target.startsWith('socket:'));
+    }
     this.#sockets = sockets;
   }
 

@@ -7,4 +7,5 @@ export { Examiner } from './examiner.js';
 export { inspectProgram, isJudgedByFiles } from './inspect-program.js';
 export { timeOfLine } from './line-time.js';
 export { LogSource } from './log-source.js';
+export { lookAtQueues } from './look-at-queues.js';
 export type { AskedProbe, OwnNetwork, SubjectView, Wiring } from './subject-view.js';

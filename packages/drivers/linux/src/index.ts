@@ -42,6 +42,8 @@ export {
   listeningSockets,
 } from './network/listeners.js';
 export { listeningPorts, socketsHeldBy } from './network/listening-ports.js';
+export { networkOfProcess } from './network/netlink.js';
+export { type SocketEntry, type SocketFamily, SocketTables } from './network/socket-tables.js';
 export { WHITE_SPACE_HINT } from './password-hint.js';
 export { askGrpc } from './probes/ask-grpc.js';
 export { askHttp } from './probes/ask-http.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
-import { describeSignal, type Examination, type OwnerReport, type ProcessEnd } from '@reknit/model';
+import { type ClientsFailed, describeSignal, type Examination, type OwnerReport, type ProcessEnd } from '@reknit/model';
 import type { Owners } from '@reknit/owners';
 import { createInstruments, Instances } from '@reknit/programs';
 import type { Runtime } from '@reknit/runtime';
@@ -33,6 +33,8 @@ export interface LookOptions {
 interface ExamineOptions extends LookOptions {
   /** What the caller knows to be wrong with components that run. */
   readonly symptoms?: ReadonlyMap<string, string>;
+  /** What their clients were seen to meet. */
+  readonly queues?: ReadonlyMap<string, { readonly failure?: ClientsFailed | undefined }>;
 }
 
 interface Watched {
@@ -78,7 +80,10 @@ export const examineOwned = (
       watched.services.map(async ({ subject, report, ended }, at) => ({
         component: components[at]!.name,
         report,
-        ...(await examine(watched, subject, report, ended, options.symptoms?.get(components[at]!.name))),
+        ...(await examine(watched, subject, report, ended, {
+          known: options.symptoms?.get(components[at]!.name),
+          clients: options.queues?.get(components[at]!.name)?.failure,
+        })),
       })),
     ),
   );
@@ -96,7 +101,7 @@ async function examine(
   subject: string,
   { invocation }: OwnerReport,
   ended: Promise<ProcessEnd> | undefined,
-  known: string | undefined,
+  { known, clients }: { readonly known: string | undefined; readonly clients: ClientsFailed | undefined },
 ): Promise<Pick<OwnedFinding, 'symptom' | 'examination' | 'lastWords'>> {
   if (invocation === undefined) return {};
   await driver.identify(subject);
@@ -106,8 +111,12 @@ async function examine(
     state === 'stopped'
       ? 'its process is stopped'
       : (driver.signals(subject).map(describeSignal)[0] ?? driver.whyImpaired(subject) ?? known);
-  if (end === undefined ? symptom === undefined : end.isRequested) return {};
-  const examination = await driver.examine(subject, { onset: Date.now(), ...(end && { exit: end.exit ?? {} }) });
+  if (end === undefined ? (symptom ?? clients) === undefined : end.isRequested) return {};
+  const examination = await driver.examine(subject, {
+    onset: clients?.since ?? Date.now(),
+    unserved: clients?.manner,
+    ...(end && { exit: end.exit ?? {} }),
+  });
   const lastWords = instances.lastWords(subject);
   return { ...(symptom && { symptom }), ...(examination && { examination }), ...(lastWords && { lastWords }) };
 }

@@ -1,3 +1,4 @@
+export { lookAtQueues } from '@reknit/examine';
 export { examineOwned } from './examine-owned.js';
 export { lookAtCalls } from './look-at-calls.js';
 export { factsOfLook } from './look-facts.js';

@@ -117,6 +117,8 @@ export interface SubjectView {
   readonly hasOwnPause: boolean;
   /** Its agent has stopped it, because another host might start it. */
   readonly isFenced?: boolean | undefined;
+  /** It has no probe, but is seen to answer its clients. */
+  readonly isServingClients?: boolean | undefined;
   /** This member leads the keyspace `default`. */
   readonly isLeader?: boolean | undefined;
   /** Only the subjects of this host have it. */

@@ -59,6 +59,7 @@ export function hostViews(
           isPaused: Math.max(maintenanceMs, hostPauseMs) > ageMs,
           hasOwnPause: maintenanceMs > Math.max(hostPauseMs + SAME_PAUSE_MS, ageMs),
           isFenced,
+          isServingClients: each.isUnprobed && each.clients === 'serves',
           isLeader: component === undefined ? subject === leader : undefined,
           status,
         };

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { attempt, parseJson, shellWord, utf8Encode } from '@reknit/base';
-import type { HealthCondition } from '@reknit/health';
+import { type HealthCondition, restsOnClients } from '@reknit/health';
 import type { PagesTest } from '@reknit/host/agent';
 import { primariesOn, whyAgentStopLoses } from '../cluster/databases/agent-stop-loss.js';
 import { warnings } from '../common/progress.js';
@@ -106,8 +106,10 @@ export class RemoteHost {
       parseJson(ended.output),
     );
     const problems = conditions.filter(({ state }) => state !== 'ok');
-    const own = problems.filter(({ kind, name }) =>
-      kind === 'component' ? !watch?.found.includes(name) : OWN_KINDS.includes(kind),
+    const own = problems.filter((each) =>
+      each.kind === 'component'
+        ? !watch?.found.includes(each.name) && !restsOnClients(each, problems)
+        : OWN_KINDS.includes(each.kind),
     );
     if (problems.length > 0 && own.length === 0) return undefined;
     const bad = own.map(({ id, state, reason }) => `${id} is ${state}: ${reason}`);

@@ -3,9 +3,18 @@
 import { judgeSubject, type SubjectFacts } from '@reknit/health';
 import { componentFor, isIgnoredService } from '@reknit/host/agent';
 import type { Examination, RootCause } from '@reknit/model';
-import { createOwners, discover, type FoundService, type Lack, type Owner, type Owners, type ServiceState } from '@reknit/owners';
+import {
+  createOwners,
+  discover,
+  type FoundService,
+  type Lack,
+  type Owner,
+  type Owners,
+  pidsOf,
+  type ServiceState,
+} from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
-import { commandForOutput, examineOwned, factsOfLook } from '@reknit/services';
+import { commandForOutput, examineOwned, factsOfLook, lookAtQueues } from '@reknit/services';
 import { lacksOf, requireOwner } from './lacks.js';
 import { type WatchSettings, watchSection } from './watch-settings.js';
 
@@ -14,6 +23,8 @@ export interface LookedService extends FoundService {
   readonly state: 'healthy' | 'running' | 'changing' | 'stopped' | 'failing' | 'down' | 'unknown';
   /** What shows that state, without secrets. */
   readonly reason: string;
+  /** What waits for it now. One look cannot tell whether that is in order. */
+  readonly waiting?: string | undefined;
   readonly since?: number | undefined;
   readonly rootCause?: RootCause | undefined;
   readonly facts?: Examination['facts'];
@@ -94,9 +105,19 @@ export async function lookAtMachine(
   const [lacks, states] = await Promise.all([lacksOf(owners, discovery), Promise.all(discovery.services.map(read))]);
   requireOwner(discovery, lacks);
   const { template, ignore } = watch;
+  const queues = await lookAtQueues(
+    discovery.services.flatMap(({ component: name }, index) => {
+      const state = states[index]!;
+      return state instanceof Error || state.phase !== 'running' || !state.pid
+        ? []
+        : { name, pid: state.pid, pids: () => pidsOf(state) };
+    }),
+  );
   const suspects = discovery.services.flatMap((service, index) => {
     const state = states[index]!;
-    return state instanceof Error || !isSuspect(state, runtime) ? [] : { service, state };
+    return state instanceof Error || !(isSuspect(state, runtime) || queues.get(service.component)?.failure)
+      ? []
+      : { service, state };
   });
   const loops = await Promise.all(suspects.map(({ service, state }) => describeLoop(owners[service.kind], state)));
   const symptoms = new Map(
@@ -104,13 +125,14 @@ export async function lookAtMachine(
   );
   const findings = await examineOwned(
     suspects.map(({ service }) => componentFor(template, service)),
-    { runtime, owners, symptoms },
+    { runtime, owners, symptoms, queues },
   );
   const services = discovery.services.map((service, index): LookedService => {
     const state = states[index]!;
     if (state instanceof Error) return { ...service, state: 'unknown', reason: state.message };
     const finding = findings.find(({ component }) => component === service.component);
-    const verdict = wordsFor(factsOfLook(service.component, state, finding, symptoms.get(service.component)));
+    const { failure: clients, waiting } = queues.get(service.component) ?? {};
+    const verdict = wordsFor({ ...factsOfLook(service.component, state, finding, symptoms.get(service.component)), clients });
     const details = {
       rootCause: finding?.examination?.rootCause,
       facts: finding?.examination?.facts,
@@ -120,6 +142,7 @@ export async function lookAtMachine(
     return {
       ...service,
       ...verdict,
+      ...(waiting && { waiting: waiting.text }),
       since: verdict.state === 'failing' ? undefined : state.since,
       ...(isBroken(verdict) && details),
     };

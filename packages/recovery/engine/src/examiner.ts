@@ -142,16 +142,17 @@ export class Examiner implements Examinations {
     const { subject, state } = supervisor;
     const now = this.#host.stamp();
     const incident = supervisor.incident ?? supervisor.handedOver;
-    const clients = (end.exit ?? end.startError) === undefined ? this.#onlyClients(supervisor) : undefined;
+    const hasEnded = (end.exit ?? end.startError) !== undefined;
+    const clients = hasEnded ? undefined : this.#onlyClients(supervisor);
     const known = this.#sameFailure(supervisor, clients !== undefined);
-    const since = known?.since ?? clients?.since ?? (state.kind === 'starting' ? state.since : now);
+    const since = known?.since ?? firstSignOf(state, clients) ?? now;
     const complaint = this.#onlyComplaint(subject);
     const onset = Math.min(since, incident?.moments.onset ?? since, now - (complaint?.agoMs ?? 0));
     const answer = this.#ask(subject, {
       ...end,
       onset,
       ...(complaint && { caller: 'fails' }),
-      ...(clients && { unserved: mannerOf(clients) }),
+      ...unservedIn(clients),
     });
     if (answer === undefined) return;
     const topic = { name: topicOf(supervisor, end), first: (known?.asked ?? 0) + 1 };
@@ -162,7 +163,7 @@ export class Examiner implements Examinations {
     this.#failures.set(supervisor, failure);
     const told = await answer;
     if (number < failure.answered || this.#host.hasEnded) return;
-    const isUnfinished = told.isPartial && (end.exit ?? end.startError) !== undefined && repeats < REPEATS_MAX;
+    const isUnfinished = told.isPartial && hasEnded && repeats < REPEATS_MAX;
     failure.unfinished = isUnfinished ? { end, repeats } : undefined;
     const kept = unrefutedCause(failure, told, topic.name);
     const examination = kept === undefined ? told : { ...told, rootCause: kept };
@@ -396,8 +397,11 @@ function askDriver(host: HostContext, subject: string, request: ExaminationReque
   }
 }
 
-const mannerOf = ({ manner, source }: ClientsFailed): ExaminationRequest['unserved'] =>
-  manner ?? (source === 'output' ? 'wait' : 'error');
+const unservedIn = (clients: ClientsFailed | undefined): Pick<ExaminationRequest, 'unserved'> =>
+  clients === undefined ? {} : { unserved: clients.manner ?? (clients.source === 'output' ? 'wait' : 'error') };
+
+const firstSignOf = (state: Supervisor['state'], clients: ClientsFailed | undefined): number | undefined =>
+  state.kind === 'starting' ? state.since : clients?.since;
 
 type End = Pick<ExaminationRequest, 'exit' | 'startError'>;
 

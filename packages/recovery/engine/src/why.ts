@@ -266,9 +266,11 @@ function describeQuiet(subjects: readonly SubjectStatus[], { isProbed }: Known):
     const names = subjects.filter(isMeant).map(({ subject }) => subject);
     return names.length === 0 ? [] : [`${names.join(', ')} ${text}`];
   };
+  const isUnprobed = (each: SubjectStatus): boolean => stateOf(each) === 'running' && !isProbed(each.subject);
   const parts = [
     ...named('running and answering', (each) => stateOf(each) === 'running' && isProbed(each.subject)),
-    ...named('running, not probed', (each) => stateOf(each) === 'running' && !isProbed(each.subject)),
+    ...named('serving', (each) => isUnprobed(each) && each.health?.clients === 'serves'),
+    ...named('running, not probed', (each) => isUnprobed(each) && each.health?.clients !== 'serves'),
     ...named('finished with exit code 0', (each) => stateOf(each) === 'finished'),
   ];
   return parts.join('; ') || 'everything runs on other hosts';

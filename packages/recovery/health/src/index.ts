@@ -3,7 +3,7 @@ export { type AccountRow, accountRows, sayAbout } from './account-rows.js';
 export { describeBriefly } from './brief.js';
 export { restsOnOldError } from './conditions/ceased-errors.js';
 export { calleesOf } from './conditions/changes.js';
-export { joinClientEvidence, standingFailures } from './conditions/client-evidence.js';
+export { joinClientEvidence, restsOnClients, standingFailures } from './conditions/client-evidence.js';
 export {
   BACKUP_ID,
   causeChain,

@@ -2,7 +2,7 @@
 import { say } from '@reknit/base/codes';
 import type { ClientEvidence, ClientSource, ClientsFailed } from '@reknit/model';
 import { expect, test } from 'vitest';
-import { joinClientEvidence, standingFailures } from '../src/conditions/client-evidence.js';
+import { joinClientEvidence, restsOnClients, standingFailures } from '../src/conditions/client-evidence.js';
 import { healthOf } from '../src/conditions/condition.js';
 import { deriveConditions } from '../src/conditions/derive.js';
 import { judgeSubject } from '../src/conditions/judge.js';
@@ -84,6 +84,12 @@ test('rollouts, goals and the other hosts still count an instance that fails its
   const status = { state: 'living', health: healthWith(failed('sockets')) } as SubjectStatus;
   expect([stateOf(status), ownStateOf(status), isWell(status)]).toEqual(['down', 'running', true]);
   expect(isServing(reportWith(failed('sockets')))).toBe(true);
+});
+
+test('an installation goes on beside a service that only fails its clients, and not beside one that is down', () => {
+  const byClients = conditionsOf(reportWith(failed('sockets')));
+  const byProbe = conditionsOf(reportWith(undefined, encodeState('down')));
+  expect([byClients, byProbe].map((all) => restsOnClients(all.at(-1)!, all))).toEqual([true, false]);
 });
 
 test('clients neither hide nor excuse a failure that is known otherwise', () => {

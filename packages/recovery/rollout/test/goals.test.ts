@@ -42,6 +42,12 @@ test('a start fails at its deadline even if the engine never gives it up', () =>
   expect(statesOf(UP, [0, starting], [13_000, starting], [1, starting])).toBe('pending pending failed');
 });
 
+test('a goal is reached although the clients of its instance fail, but not while its probe does', () => {
+  const down = (more) => [0, [instance('web-1', 'living', { health: { state: 'down', ...more } })]];
+  expect(statesOf(UP, down({ clients: 'fails-all', ownState: 'running' }))).toBe('reached');
+  expect(statesOf(UP, down({}))).toBe('pending');
+});
+
 test('only an escalation that is new, or a missed limit, fails a start', () => {
   const retried = (escalated, more) => [instance('web-1', 'starting', { escalated, ...more })];
   expect(statesOf(UP, [0, retried('old')], [50, retried('old')], [50, retried('new')])).toBe('pending pending failed');

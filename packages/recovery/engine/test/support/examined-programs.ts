@@ -1,7 +1,16 @@
 // Three supervised programs whose examinations find the causes that a test gives them.
 
 import type { Page } from '@reknit/diagnosis';
-import type { BaseFact, Examination, ExaminationRequest, Outlook, Policy, RootCause, SubjectNotice } from '@reknit/model';
+import type {
+  BaseFact,
+  ClientEvidence,
+  Examination,
+  ExaminationRequest,
+  Outlook,
+  Policy,
+  RootCause,
+  SubjectNotice,
+} from '@reknit/model';
 import type { FleetLink } from '../../../fleet/src/fleet-link.js';
 import { components } from './components.js';
 
@@ -72,6 +81,8 @@ export async function site({
   /** What the examinations of a program find beside its cause. */
   const more = new Map<string, (request: ExaminationRequest) => Partial<Examination>>();
   const notices: SubjectNotice[] = [];
+  /** What the sources see of each program's clients at this time. */
+  const clients = new Map<string, (now: number) => readonly ClientEvidence[]>();
   const pages: Page[] = [];
   const outlookOf = (subject: string): Outlook => ({
     signs: {
@@ -110,6 +121,7 @@ export async function site({
       examine,
       traffic: (subject) => callees && { listens: [subject], calls: [callees[subject] ?? ''] },
       notices: (subject) => notices.filter((notice) => notice.subject === subject),
+      clientEvidence: (subject) => clients.get(subject)?.(made.world.clock.wall()) ?? [],
       policy: (subject) => ({ group: subject, voters: undefined, ...policy?.(subject) }),
     },
     (subject) => {
@@ -132,6 +144,7 @@ export async function site({
     more,
     outlookOf,
     notices,
+    clients,
     pages,
     pass: (seconds: number) => world.clock.advance(seconds * 1000),
     restarted: () => world.starts.slice(ALL.length).map(({ subject }) => subject),

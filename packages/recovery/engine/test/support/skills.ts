@@ -17,6 +17,7 @@ export interface Skills {
   readonly examine?: Driver['examine'];
   readonly openFiles?: Driver['openFiles'];
   readonly notices?: Driver['notices'];
+  readonly clientEvidence?: Driver['clientEvidence'];
   readonly traffic?: Driver['traffic'];
   readonly whyUnchecked?: (subject: string) => string | undefined;
   /** What each new life finds of the one before. */
@@ -59,6 +60,7 @@ export function skilled(given: Skills, { effect, answer }: Hands): Partial<Drive
     examine: (subject, request) => given.examine?.(subject, request),
     openFiles: (subject) => given.openFiles?.(subject),
     notices: (subject) => given.notices?.(subject) ?? [],
+    clientEvidence: (subject) => given.clientEvidence?.(subject) ?? [],
     traffic: (subject) => given.traffic?.(subject),
     signals: (subject) => given.signals?.(subject) ?? [],
     ...(given.checks === undefined ? {} : { checks: () => new Set(given.checks) }),

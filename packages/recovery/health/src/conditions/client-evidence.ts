@@ -3,8 +3,9 @@
 // Clients that fail tend to go away, and then no source sees anything. That is no recovery, so a failure is remembered until
 // clients are served again.
 import type { Millis } from '@reknit/base';
-import { joined, say } from '@reknit/base/codes';
+import { joined, means, say } from '@reknit/base/codes';
 import type { ClientEvidence, ClientsFailed, ClientsServed } from '@reknit/model';
+import { type HealthCondition, reasonIn } from './condition.js';
 
 /** A source sees a lasting failure more often than this. */
 const FAILURE_FRESH_MS: Millis = 60_000;
@@ -59,4 +60,11 @@ export function joinClientEvidence(
   if (worst === undefined)
     return evidence.find(({ treatment, at }) => treatment === 'serves' && at >= readySince && now - at <= SERVING_FRESH_MS);
   return isFresh(worst) ? worst : { ...worst, reason: joined([worst.reason, say('clients.none-served-since')]) };
+}
+
+/** True if failing clients have made this condition, or those of the callers that blame it. It then holds back no change. */
+export function restsOnClients(condition: HealthCondition, all: readonly HealthCondition[]): boolean {
+  const isOfClients = (each: HealthCondition): boolean => means(reasonIn(each), 'instance.fails-clients');
+  if (condition.code !== 'component.fails-callers') return isOfClients(condition);
+  return all.filter(({ causedBy }) => causedBy === condition.id).every(isOfClients);
 }

@@ -12,8 +12,11 @@ export function summarizeHealth(health: Health, conditions: readonly HealthCondi
   const logging = conditions.filter(logsErrors).map(({ name }) => name);
   if (logging.length > 0)
     return `everything runs, but ${logging.join(', ')} ${logging.length === 1 ? 'keeps' : 'keep'} logging new errors`;
-  const unprobed = conditions.filter(({ code }) => code === 'component.unprobed').length;
-  if (unprobed > 0) return `no failure was found; ${unprobed} running, not probed`;
+  const counts = ['component.serving', 'component.unprobed'].flatMap((wanted) => {
+    const alike = conditions.filter(({ code }) => code === wanted);
+    return alike.length === 0 ? [] : `${alike.length} ${alike[0]?.reason}`;
+  });
+  if (counts.length > 0) return `no failure was found; ${counts.join('; ')}`;
   if (conditions.every(({ kind }) => kind === 'host')) return 'no program or service is known here yet';
   return hasMembers ? 'every member answers and follows one leader' : 'every instance is running, and every condition is ok';
 }

@@ -236,7 +236,12 @@ function wordEnd(content: PageContent): string {
   const isInstance = incident !== undefined && !isAboutCondition(incident) && lead?.kind === 'component' && !outage;
   const isUndeclared = lead === undefined && conditions !== undefined && (subject.includes('/') || subject === 'store');
   const noun = isInstance ? subject : nounIn(content);
-  const recovery = lead?.code === 'component.unprobed' ? `is ${lead.reason}` : outage ? 'serves again' : 'is healthy again';
+  const recovery =
+    lead?.code === 'component.unprobed'
+      ? `is ${lead.reason}`
+      : outage || lead?.code === 'component.serving'
+        ? 'serves again'
+        : 'is healthy again';
   const rest = lead !== undefined && lead.state !== 'ok' && outage ? lead : undefined;
   const story = storyOf({
     ...content,

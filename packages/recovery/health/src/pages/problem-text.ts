@@ -26,7 +26,7 @@ export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly 
   const lead = all.find(({ id }) => id === ids[0]);
   if (lead === undefined) return `resolved: ${ids[0]} is no longer declared`;
   if (lead.code === 'component.unprobed') return `resolved: ${nounOf(lead)} is ${lead.reason}`;
-  if (!isOutage) return `resolved: ${nounOf(lead)} is healthy again`;
+  if (!isOutage && lead.code !== 'component.serving') return `resolved: ${nounOf(lead)} is healthy again`;
   const rest = lead.state === 'ok' ? '' : `, but is ${lead.state}: ${lead.reason}`;
   return `resolved: ${nounOf(lead)} serves again${rest}${describeLosses(all.filter(({ id }) => ids.includes(id)))}`;
 }

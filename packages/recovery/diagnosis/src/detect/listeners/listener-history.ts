@@ -1,0 +1,101 @@
+// Follows the listeners of one service from look to look, and says how it treats its clients. Pure.
+import type { Millis } from '@reknit/base';
+import { type Message, say } from '@reknit/base/codes';
+import type { ClientEvidence } from '@reknit/model';
+import { describeSpan } from '../../diagnose/causes/cause-entry.js';
+import { AcceptQueue, STALL_MS } from './accept-queue.js';
+import { type Connection, isOwed, type ListenerFailure, type ListenerLook, sayListener, wasAbandoned } from './listener-look.js';
+import { OpenRequests } from './open-requests.js';
+
+/** A greeting or a handshake takes fewer packets. */
+const CONVERSATION_PACKETS = 8;
+/** A listener may be missing for a moment, as during a restart. */
+const REMEMBERED_MS: Millis = 3_600_000;
+const LISTENERS_MAX = 32;
+const SERVED_LATELY_MS: Millis = 180_000;
+
+/** What it sends unasked, such as a heartbeat or the rest of a download, is no answer. */
+function hasAnswer(each: Connection, before: Connection | undefined, sinceMs: Millis): boolean {
+  if (each.isCheck || each.packetsIn === 0 || each.packetsOut <= (before?.packetsOut ?? 0) || wasAbandoned(each)) return false;
+  if (before !== undefined) return each.packetsIn > before.packetsIn || isOwed(before);
+  const isAnswer = each.state === 'closed' || !isOwed(each) || each.packetsOut >= CONVERSATION_PACKETS;
+  return isAnswer && each.sentAgoMs <= sinceMs && each.receivedAgoMs <= sinceMs;
+}
+
+class Listener {
+  last: ListenerLook | undefined;
+  failure: ListenerFailure | undefined;
+  servedAt = 0;
+  #sentAt = 0;
+  #untriedSince: number | undefined;
+  #queue: AcceptQueue = new AcceptQueue();
+  readonly #requests: OpenRequests = new OpenRequests();
+
+  review(look: ListenerLook): void {
+    const { at, connections } = look;
+    const before = this.last?.identity === look.identity ? this.last : undefined;
+    if (before === undefined) this.#noteNewListener(at);
+    const earlier = new Map(before?.connections.map((each) => [each.id, each]));
+    const sinceMs = Math.min(STALL_MS, at - (this.last?.at ?? at));
+    const answers = connections.filter((each) => hasAnswer(each, earlier.get(each.id), sinceMs)).length;
+    if (answers > 0 || connections.some(({ id, packetsOut }) => packetsOut > (earlier.get(id)?.packetsOut ?? packetsOut)))
+      this.#sentAt = at;
+    const past = { untriedSince: this.#untriedSince, hasAnswered: this.#requests.hasAnswered, sentAt: this.#sentAt };
+    const ofRequests = this.#requests.review(look, answers, sinceMs);
+    const ofQueue = this.#queue.review(before, look, past);
+    // A Unix socket shows no answers, and a receiver of logs gives none. All that shows their recovery is a queue that moves again.
+    const hasResumed = !past.hasAnswered && before !== undefined && this.failure !== undefined && !ofQueue;
+    if (answers > 0 || hasResumed) [this.servedAt, this.#untriedSince] = [at, undefined];
+    this.failure = ofQueue ?? ofRequests;
+    this.last = look;
+  }
+
+  #noteNewListener(at: number): void {
+    this.#untriedSince = at;
+    this.#queue = new AcceptQueue();
+    this.#requests.noteRestart();
+  }
+}
+
+export class ListenerHistory {
+  evidence: readonly ClientEvidence[] = [];
+  readonly #listeners: Map<ListenerLook['name'], Listener> = new Map();
+  /** The listener whose failure was given last, until it serves again. The answers of another one do not end that. */
+  #failed: { readonly listener: Listener; readonly at: number } | undefined;
+
+  /** @param looks one for each listener that the service has now, all of the same moment */
+  review(looks: readonly ListenerLook[], at: number): void {
+    for (const [name, { last }] of this.#listeners) if (at - (last?.at ?? 0) > REMEMBERED_MS) this.#listeners.delete(name);
+    const present = looks.flatMap((look) => {
+      if (!this.#listeners.has(look.name) && this.#listeners.size < LISTENERS_MAX) this.#listeners.set(look.name, new Listener());
+      this.#listeners.get(look.name)?.review(look);
+      return this.#listeners.get(look.name) ?? [];
+    });
+    const servedAt = Math.max(0, ...present.map((each) => each.servedAt));
+    const failing = present.filter(({ failure }) => failure && !(failure.isWeak && at - servedAt < SERVED_LATELY_MS));
+    const [listener] = failing.toSorted((a, b) => Number(a.failure?.isPartial ?? 0) - Number(b.failure?.isPartial ?? 0));
+    if (listener?.failure !== undefined) {
+      const { reason, manner, since, isPartial } = listener.failure;
+      const treatment = isPartial || at - servedAt < STALL_MS / 2 ? 'fails-some' : 'fails-all';
+      this.evidence = [{ source: 'sockets', treatment, reason, manner, since, at }];
+      this.#failed = { listener, at };
+      return;
+    }
+    const failed = this.#failed;
+    if (failed !== undefined && (failed.listener.servedAt > failed.at || at - failed.at > REMEMBERED_MS))
+      this.#failed = undefined;
+    if (this.#failed === undefined)
+      this.evidence = servedAt === 0 ? [] : [{ source: 'sockets', treatment: 'serves', at: servedAt }];
+  }
+}
+
+/** What one look shows, and may be quite in order. A request that has waited for less is not worth a word. */
+export function waitingAt({ name, queued, connections }: ListenerLook): Message | undefined {
+  const listener = sayListener(name);
+  const waits = connections.flatMap((each) => (each.state === 'open' && isOwed(each) ? each.receivedAgoMs : []));
+  const long = waits.filter((ms) => ms >= STALL_MS / 2);
+  if (queued > 1) return say('clients.queued', { listener, count: queued });
+  return long.length === 0
+    ? undefined
+    : say('clients.waiting', { listener, count: long.length, span: describeSpan(Math.max(...long)) });
+}
