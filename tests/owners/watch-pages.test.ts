@@ -68,6 +68,13 @@ it('repeats no page after a boot in which the same units fail again, and pages a
   expect((await receivedOn(machine)).findLast(({ text }) => text)?.path).toBe('/second');
 });
 
+it('restarts a service that it has found, if an operator asks for that', async () => {
+  const invocation = (): Promise<string> => machine.run('systemctl show -p InvocationID redis-server');
+  const before = await invocation();
+  await machine.run('reknit restart redis-server');
+  expect(await invocation()).not.toBe(before);
+});
+
 it('ignores a service in the running watch and in a single look, until that is undone', async () => {
   await machine.run('reknit watch --ignore mailer.service');
   expect(await conditionsOf(machine)).not.toHaveProperty('mailer');

@@ -1,9 +1,9 @@
 // Which of the services that a watch has found become components.
 import { isIgnored } from '@reknit/config';
+import { foundComponents } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { expect, it } from 'vitest';
 import { parseAgentConfig } from '../../host/src/agent/agent-config.js';
-import { foundComponents } from '../../host/src/agent/watch/found-services.js';
 
 const SERVICES = [
   { kind: 'unit', name: 'nginx', component: 'nginx' },

@@ -3,7 +3,7 @@
 import { means } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/engine';
 import { type Incident, isClosed } from '@reknit/model';
-import { databaseWarnings, failedJobWarnings, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
+import { databaseWarnings, failedJobWarnings, instanceIfFound, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, type OrderResult, subjectsOfOrder } from '@reknit/operations/orders';
@@ -41,9 +41,10 @@ export function printingOrder(flags: OrderFlags, terminal: Terminal = terminalFo
   return { ...flags, endpoints: flags.remote ?? flags.endpoints, by: userName(flags), onEvent };
 }
 
-export async function order(kind: OrderKind, target: string, flags: OrderFlags): Promise<number> {
-  if (flags.forAllFrom !== undefined) return await restart(target, flags);
+export async function order(kind: OrderKind, name: string, flags: OrderFlags): Promise<number> {
+  if (flags.forAllFrom !== undefined) return await restart(name, flags);
   const site = siteOf(flags.remote ?? flags.endpoints);
+  const target = instanceIfFound(site, name);
   const isComponent = isComponentAt(site, target);
   if (isComponent && flags.force === true)
     throw new OperationError('--force works on one instance at a time', `name one, such as ${target}-1`, 'invalid');

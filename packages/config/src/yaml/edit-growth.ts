@@ -13,13 +13,14 @@ export interface Transplant {
 const MERGE_KEY = '<<';
 const keyOf = ({ key }: Pair): string => (isScalar(key) ? (key.source ?? String(key.value)) : String(key));
 
-/** Both texts must be valid files. The target's own pages stay. */
+/** Both texts must be valid files. The target's own pages and watch stay. */
 export function withTransplant(text: string, { source, paths, fields }: Transplant): string {
   const [target, from] = [parseEditable(text), parseEditable(source)];
   target.set('components', componentsWith(fields, { from, paths }));
   const [pages, own] = [standalone(from.get('pages', true), 'pages', { from, paths }), target.get('pages', true)];
   if (isSeq(pages) && isSeq(own)) own.items.push(...pages.items);
   else if (isSeq(pages)) target.set('pages', pages);
+  if (from.has('watch') && !target.has('watch')) target.set('watch', standalone(from.get('watch', true), 'watch', { from, paths }));
   return target.toString({ lineWidth: 0 });
 }
 

@@ -96,5 +96,5 @@ export {
   successionEnvironment,
   versionOf,
 } from './succession.js';
-export { componentFor, declaredAndFound, isIgnoredService, readFound } from './watch/found-services.js';
+export { componentFor, foundComponents, isIgnoredService, readFound } from './watch/found-services.js';
 export { watchdogEnvironment, watchdogSuccessor } from './watchdog.js';

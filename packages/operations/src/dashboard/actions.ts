@@ -6,7 +6,7 @@ import type { Incident } from '@reknit/model';
 import { sleep } from '@reknit/runtime';
 import * as v from 'valibot';
 import { askAgent, type ChangedRestraints, changeRestraints } from '../cluster/agent/agent-request.js';
-import { isComponentAt } from '../cluster/agent/site.js';
+import { instanceIfFound, isComponentAt } from '../cluster/agent/site.js';
 import { databaseWarnings } from '../cluster/databases/database-warnings.js';
 import { switchOver } from '../cluster/databases/switchover.js';
 import { type Change, type ChangeOptions, makeChange, NoCommonRollout } from '../cluster/deploy/apply.js';
@@ -79,7 +79,8 @@ export const ACTIONS = {
   /** A component is restarted instance by instance, as a rollout. */
   restart: action({
     input: v.object({ target: NAME }),
-    async run({ target }, actor) {
+    async run({ target: name }, actor) {
+      const target = instanceIfFound(actor.cluster.dataDir, name);
       if (isComponentAt(actor.cluster.dataDir, target)) return await rollOut({ kind: 'restart', name: target }, actor);
       // This refuses a restart that would lose something of a database.
       await databaseWarnings(actor.cluster.dataDir, [target], { kind: 'restart' }).catch(advising(`reknit restart ${target}`));

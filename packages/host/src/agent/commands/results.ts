@@ -48,6 +48,8 @@ export interface Declared {
   readonly dataDir: string;
   readonly nodes: readonly { readonly name: string }[];
   readonly components?: readonly ProcessComponent[] | undefined;
+  /** The names of those among them that the watch has found. */
+  readonly found?: readonly string[] | undefined;
 }
 
 const SCOPE = { subject: v.optional(text('absent: everything')), by: text() };

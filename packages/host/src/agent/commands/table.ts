@@ -86,6 +86,7 @@ export const COMMANDS = {
       dataDir,
       nodes: nodes.map(({ name }) => ({ name })),
       components: [...declaration.components, ...found()],
+      found: found().map(({ name }) => name),
     }),
   }),
   /** Runs the part of a command that needs this host's files. The task checks its input, and its output has its result. */

@@ -78,9 +78,3 @@ export function foundComponents(
     return host === undefined ? component : { ...component, policy: { ...component.policy, hosts: [host], whenCutOff: 'run' } };
   });
 }
-
-/** Returns all that the agent of this configuration watches: what is declared, and then what it has found. */
-export const declaredAndFound = (dataDir: string, config: AgentConfig): readonly ProcessComponent[] => [
-  ...(config.components ?? []),
-  ...(config.watch ? foundComponents({ ...config, host: config.gossip?.host }, readFound(dataDir).services) : []),
-];

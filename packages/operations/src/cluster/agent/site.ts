@@ -41,6 +41,11 @@ export function isComponentAt(site: Site | undefined, target: string): boolean {
   return components.some(({ name }) => name === target) && nodes.every(({ name }) => name !== target);
 }
 
+/** What the watch has found is in no revision, so no rollout restarts it. Returns its only instance, and any other name as it is. */
+export function instanceIfFound(site: Site | undefined, target: string): string {
+  return declaredAt(site)?.found?.includes(target) === true ? `${target}-1` : target;
+}
+
 export const agentAt = async (site: AgentAddress | undefined): Promise<AgentConnection | undefined> =>
   await (typeof site === 'string' ? findAgent(site) : site?.connect());
 

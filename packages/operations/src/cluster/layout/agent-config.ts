@@ -9,7 +9,9 @@ import { subjectsOf } from '@reknit/config';
 import {
   type AgentConfig,
   agentConfigPath,
-  declaredAndFound,
+  type Declared,
+  foundComponents,
+  readFound,
   inheritedFrom,
   initialCluster,
   placesOf,
@@ -180,9 +182,11 @@ export const readAgentConfig = (dataDir: string): AgentConfig | undefined =>
   withWatchSection(readJson(v.looseObject({}), () => readFileSync(agentConfigPath(dataDir), 'utf8'))) as AgentConfig | undefined;
 
 /** For commands that take the name of a component: its `components` include those that the watch has found. */
-export function readConfigWithFound(dataDir: string): AgentConfig | undefined {
+export function readConfigWithFound(dataDir: string): (AgentConfig & Pick<Declared, 'found'>) | undefined {
   const config = readAgentConfig(dataDir);
-  return config?.watch === undefined ? config : { ...config, components: declaredAndFound(dataDir, config) };
+  if (config?.watch === undefined) return config;
+  const found = foundComponents({ ...config, host: config.gossip?.host }, readFound(dataDir).services);
+  return { ...config, components: [...(config.components ?? []), ...found], found: found.map(({ name }) => name) };
 }
 
 /** Returns the existing etcd, if there is one. By default the token keeps this cluster's records apart from those of others. */
