@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { makeTarballs } from '../support/machines/tarballs.js';
 import { CHECKOUT, type Machine } from './machine.js';
 
@@ -32,13 +32,18 @@ async function packReknit(): Promise<Buffer> {
   }
 }
 
+/** One key serves for all logins, and as the key of all hosts. */
+function makeKey(): Record<'secret' | 'pub', string> {
+  const path = join(mkdtempSync(join(tmpdir(), 'reknit-keys-')), 'key');
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', path]);
+  const key = { secret: readFileSync(path, 'utf8'), pub: readFileSync(`${path}.pub`, 'utf8').trim() };
+  rmSync(dirname(path), { recursive: true });
+  return key;
+}
+
 /** The hosts get the addresses 10.0.0.1, 10.0.0.2 and so on, and lose their `reknit` command. */
 export async function connect(desk: Machine, hosts: readonly Machine[]): Promise<void> {
-  const key = (name: string): string =>
-    `[ -e ${name} ] || ssh-keygen -q -t ed25519 -N '' -f ${name}; cat ${name}; echo ---; cat ${name}.pub`;
-  const scratch = mkdtempSync(join(tmpdir(), 'reknit-keys-'));
-  const [secret, pub] = execFileSync('sh', ['-c', key('key')], { cwd: scratch, encoding: 'utf8' }).split('---\n');
-  rmSync(scratch, { recursive: true });
+  const { secret, pub } = makeKey();
   const ssh = packSsh();
   for (const machine of [desk, ...hosts]) {
     await machine.run('tar -xP --skip-old-files --keep-directory-symlink', ssh);
