@@ -53,10 +53,30 @@ it('shows both hosts in one status and one dashboard, and pages a failure once',
   expect(await headlines()).toHaveLength(3);
 }, 300_000);
 
+it('traces the errors of a proxy on one host to the service on the other, and pages once', async () => {
+  const before = (await headlines()).length;
+  await a.write('/etc/nginx/conf.d/api.conf', 'server { listen 90; location / { proxy_pass http://10.0.0.2:3000; } }');
+  await a.run('systemctl reload nginx');
+  await b.write('/srv/api.cjs', `require('http').createServer((_, answer) => setTimeout(() => answer.end(), 200)).listen(3000)`);
+  await b.run(`printf '[Service]\\nExecStart=node /srv/api.cjs' >/etc/systemd/system/api.service; systemctl start api`);
+  await desk.run('touch load; (while [ -e load ]; do curl -s 10.0.0.1:90/; sleep 0.1; done) >/dev/null 2>&1 &');
+  await vi.waitFor(async () => expect(await said('reknit status')).toMatch(/ok elsewhere .*api-on-b/), SOON);
+  await b.run('systemctl kill -s KILL api');
+  const causeOfProxy = async (): Promise<unknown> => {
+    const { conditions } = JSON.parse((await a.try('reknit status --json --data /var/lib/reknit')).stdout);
+    return conditions.find(({ name }: { name: string }) => name === 'nginx-on-a');
+  };
+  await vi.waitFor(async () => expect(await causeOfProxy()).toMatchObject({ causedBy: 'component/api-on-b' }), LATER);
+  await b.run('systemctl start api');
+  await isPaged(/^resolved: api-on-b/);
+  await desk.run('rm load');
+  expect((await headlines()).slice(before)).toEqual([expect.stringMatching(/^api-on-b is down/), expect.stringMatching(/^resolved/)]);
+}, 300_000);
+
 it('ignores a service on all hosts through the file', async () => {
   await desk.run(`sed -i 's/^watch: true/watch: { ignore: [mailer] }/' fleet/reknit.yaml; reknit apply --fleet`);
   await vi.waitFor(() => desk.run('reknit status'), SOON);
-  await vi.waitFor(async () => expect(await headlines()).toHaveLength(5), SOON);
+  for (const host of ['a', 'b']) await isPaged(new RegExp(`^resolved: mailer-on-${host}`));
 }, 300_000);
 
 it.each([

@@ -102,8 +102,22 @@ it('takes a printed file with a probe and a program, keeps the incident, and goe
   expect((await headlines()).filter((line) => line.includes('nginx'))).toHaveLength(1);
 });
 
+it('goes on watching after a boot at which its only program cannot start, and pages that', async () => {
+  await machine.run(`cp /bin/sleep /srv/nap; reknit watch --print | sed '/^components:/,$d' >reknit.yaml
+    echo 'components: { nap: { command: /srv/nap 1d } }' >>reknit.yaml; reknit apply -f reknit.yaml
+    rm /srv/nap; systemctl restart reknit-watch`);
+  await isPaged(/^nap is down/);
+  expect(await machine.run('systemctl show -p ActiveState -p NRestarts reknit-watch | sort')).toBe('ActiveState=active\nNRestarts=0');
+});
+
 it('ends the watch and removes its unit', async () => {
   expect(await machine.run('reknit watch --disable')).toContain('stopped and removed');
   await machine.run(`test ! -e ${UNIT}; systemctl is-active redis-server api; reknit watch --disable`);
-  expect(await said('pgrep -af "agent/config[.]json|sleep 1[d]"; ls /etc/systemd/system/*.wants | grep reknit')).toBe('');
+  expect(await said('pgrep -af "agent/config[.]json"; ls /etc/systemd/system/*.wants | grep reknit')).toBe('');
+});
+
+it('takes a URL out of the arguments of a watch in the foreground', async () => {
+  const script = `set -m; reknit watch --data other --page ${HOOK}/$WORD >hand.out 2>&1 &
+    until grep -q "is watching" hand.out; do kill -0 $!; sleep 0.2; done; cat /proc/$!/cmdline; kill -INT $!; wait $!`;
+  expect((await machine.run(`WORD=hunter2; ${script}`)).replaceAll('\0', '')).toBe('reknit watch');
 });

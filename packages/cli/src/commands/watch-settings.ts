@@ -61,6 +61,7 @@ export async function changeSettings(dataDir: string, edit: WatchEdit, { json }:
   const after = await saveWatchSettings(dataDir, wanted, userName());
   for (const text of [...notesOnPages(before, after), ...notesOnIgnoring(dataDir, after, edit)]) tell(text);
   if (after.components?.length) tell('The next  reknit apply  replaces these settings, so put them into its file too.');
+  if (results.length > 0 && json !== true) terminal.line();
 }
 
 function notesOnPages(before: WatchSettings, after: WatchSettings): readonly string[] {

@@ -87,7 +87,13 @@ export async function watch({ once, print, detach, enable, disable, ...flags }: 
   const options = withoutSettings(flags);
   if (enable === true) return await enableUnit(dataDir, options);
   if (edit !== undefined && (await endsAfterEdit(dataDir, { ...flags, detach }))) return EXIT.ok;
-  return detach === true ? await runDetached(options, 'watch') : await start(dataDir, options);
+  return detach === true ? await startDetached(dataDir, options) : await start(dataDir, options);
+}
+
+async function startDetached(dataDir: string, options: StartOptions): Promise<number> {
+  const code = await runDetached(options, 'watch');
+  // After a failed start systemd would kill the agent, which is paging for the program that has failed.
+  return options.takeOver === true && code === EXIT.failed && (await isAgentRunning(dataDir)) ? EXIT.ok : code;
 }
 
 /** A new channel starts a stopped watch, and an ignored name does not. */
@@ -97,7 +103,7 @@ async function endsAfterEdit(
 ): Promise<boolean> {
   const isRunning = await isAgentRunning(dataDir);
   const starts = !isRunning && Boolean(flags.detach || flags.page || flags.heartbeat);
-  terminalFor(flags).line(starts ? '' : isRunning ? '  The running watch uses these settings now.' : NOT_RUNNING);
+  if (!starts) terminalFor(flags).line(isRunning ? '  The running watch uses these settings now.' : NOT_RUNNING);
   return !starts;
 }
 

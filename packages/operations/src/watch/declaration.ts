@@ -21,6 +21,8 @@ const HEAD = `# The services that "reknit watch" has found. Add probes where you
 # Give this file to a running watch with  reknit apply -f FILE , or start it with  reknit up -d -f FILE .
 # Nothing is restarted unless a component says  recover: { mode: active } ; see docs/watch.md.`;
 
+const WITHOUT_DECLARED = 'This lacks the probes, repairs and programs that a file has declared here. To change those, edit that file.';
+
 interface Entry {
   readonly component: string;
   readonly lines: readonly string[];
@@ -76,7 +78,8 @@ export async function declarationText(
   const text = [HEAD, ...settings, entries.length === 0 ? 'components: {}' : 'components:', ...linesOf(entries, calls), ''].join(
     '\n',
   );
-  return { text, warnings: lacks.map((lack) => lack.text) };
+  const ofFile = config?.watch !== undefined && config.components?.length ? [WITHOUT_DECLARED] : [];
+  return { text, warnings: [...lacks.map((lack) => lack.text), ...ofFile] };
 }
 
 function linesOf(entries: readonly Entry[], seen: Calls): readonly string[] {

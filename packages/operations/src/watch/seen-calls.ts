@@ -1,12 +1,12 @@
 // Which of the services that were found call each other, and which of those calls a file can declare.
-import { componentFor, declaredAndFound } from '@reknit/host/agent';
+import { componentFor } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { FoundService, Owners } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
 import { lookAtCalls } from '@reknit/services';
 import { isAgentRunning } from '../cluster/agent/agent-launcher.js';
 import { clusterIn } from '../cluster/deployment/find-cluster.js';
-import { readAgentConfig } from '../cluster/layout/agent-config.js';
+import { readConfigWithFound } from '../cluster/layout/agent-config.js';
 import { readStatus } from '../cluster/status/status.js';
 
 /** The callees of each component. */
@@ -35,12 +35,12 @@ async function askWatch(
   dataDir: string,
   services: readonly FoundService[],
 ): Promise<{ calls: Calls; ageMs: number } | undefined> {
-  const config = readAgentConfig(dataDir);
+  const config = readConfigWithFound(dataDir);
   if (config?.watch === undefined || !(await isAgentRunning(dataDir))) return undefined;
   const { agent, conditions } = await readStatus(clusterIn(dataDir), 'local');
   if (agent === undefined) return undefined;
   // The watch has other names for what is declared, and in a fleet.
-  const components = declaredAndFound(dataDir, config);
+  const { components = [] } = config;
   const inFile = (name: string): readonly string[] => {
     const watched = components.find((each) => each.name === name);
     return services.flatMap((each) => (watched?.[each.kind] === each.name ? each.component : []));

@@ -107,7 +107,8 @@ export function writeAgentConfig(dataDir: string, layout: Layout, settings: Agen
   };
   settleHome(dataDir, { last, next, isMoved: settings.isMoved });
   // An unchanged cluster starts on a full disk too.
-  if (isDeepStrictEqual(last, JSON.parse(JSON.stringify(next)))) return;
+  const asStored = (each: AgentConfig): unknown => JSON.parse(JSON.stringify({ components: [], pages: [], ...each }));
+  if (last !== undefined && isDeepStrictEqual(asStored(last), asStored(next))) return;
   const directory = join(config.dataDir, 'agent');
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });

@@ -20,7 +20,8 @@ export interface Preparation {
   readonly runtime: Runtime;
   /** This is undefined if the command got no declaration. Nothing is stopped then. */
   readonly components: readonly ProcessComponent[] | undefined;
-  readonly hasNodes: boolean;
+  /** The agent also has nodes, or the watch. */
+  readonly runsMore: boolean;
   readonly tell: (text: string) => void;
   /** Gets what will keep a component from starting. */
   readonly tellObstacle?: ((text: string) => void) | undefined;
@@ -28,7 +29,7 @@ export interface Preparation {
 
 /** @returns what will keep a component from starting, by its name @throws OperationError */
 export async function prepareComponents(preparation: Preparation): Promise<Readonly<Record<string, string>>> {
-  const { dataDir, runtime, components, hasNodes, tell, tellObstacle = tell } = preparation;
+  const { dataDir, runtime, components, runsMore, tell, tellObstacle = tell } = preparation;
   const running = leftInstances(dataDir, runtime);
   if (components === undefined) {
     for (const { subject, pids } of running)
@@ -47,8 +48,8 @@ export async function prepareComponents(preparation: Preparation): Promise<Reado
       obstacles.set(component.name, error);
     }
   }
-  if (!hasNodes && obstacles.size > 0 && obstacles.size === components.length) throw [...obstacles.values()][0];
-  await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, hasNodes, ours });
+  if (!runsMore && obstacles.size > 0 && obstacles.size === components.length) throw [...obstacles.values()][0];
+  await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, runsMore, ours });
   for (const { message } of obstacles.values()) tellObstacle(`${message}. Everything else is started.`);
   for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
   const declared = new Set(components.flatMap(subjectsOf));
@@ -65,7 +66,7 @@ export async function prepareComponents(preparation: Preparation): Promise<Reado
  */
 async function requireDatabasePorts(
   components: readonly ProcessComponent[],
-  { isFirstStart, hasNodes, ours }: Record<'isFirstStart' | 'hasNodes', boolean> & { readonly ours: ReadonlySet<number> },
+  { isFirstStart, runsMore, ours }: Record<'isFirstStart' | 'runsMore', boolean> & { readonly ours: ReadonlySet<number> },
 ): Promise<void> {
   for (const { name, replication, policy } of components) {
     if (replication === undefined || policy.hosts !== undefined) continue;
@@ -73,7 +74,7 @@ async function requireDatabasePorts(
     const waiting = new Set(parts);
     for (const needed of waiting)
       for (const each of components) if (each.policy.dependsOn.includes(needed.name)) waiting.add(each);
-    if (isFirstStart || (!hasNodes && ours.size === 0 && waiting.size === components.length))
+    if (isFirstStart || (!runsMore && ours.size === 0 && waiting.size === components.length))
       await requireFreeForComponents(parts, (pid) => ours.has(pid));
   }
 }

@@ -112,6 +112,7 @@ export class SupervisedCluster {
   /** Programs that were ready in this directory before this command began. A node that refuses to start needs a human. */
   readonly #everReady: ReadonlySet<string>;
   readonly #ownComponents: number;
+  readonly #hasWatch: boolean;
   readonly #host: FleetHost | undefined;
   readonly #tls: OpenSettings['tls'];
   readonly #obstacles: RunAim['obstacles'];
@@ -124,6 +125,7 @@ export class SupervisedCluster {
       layout,
       host,
       tls,
+      watch,
       components = [],
       obstacles,
     }: OpenSettings & Pick<Deployment, 'dataDir' | 'layout'> & Pick<RunAim, 'obstacles'>,
@@ -134,6 +136,7 @@ export class SupervisedCluster {
     this.layout = layout;
     this.#host = host;
     this.#tls = tls;
+    this.#hasWatch = watch !== undefined;
     this.#obstacles = obstacles;
     this.runtime = runtime;
     const observed = components.filter((each) => !isStartedByAgent(each));
@@ -178,12 +181,11 @@ export class SupervisedCluster {
         settings,
         ours,
       );
-      const hasNodes = hasCluster(layout);
       obstacles = await prepareComponents({
         dataDir,
         runtime,
         components: settings.components,
-        hasNodes,
+        runsMore: hasCluster(layout) || settings.watch !== undefined,
         tell: watcher.onNote,
         tellObstacle: watcher.onObstacle,
       });
@@ -291,7 +293,7 @@ export class SupervisedCluster {
 
   /**
    * Resolves with the goal of the start once that has ended, or when a stop has begun. Tells what cannot start and what takes its time.
-   * Throws only if nothing is left that could run: a program that has been ready here before and will be tried again still could.
+   * Throws only if nothing is left that could run: a program that has been ready here before and will be tried again still could, and so could the watch.
    * @param reportsOutcome makes it also wait for the early exit of a program without a probe, which the caller would miss
    * @param tellFailure gets the failures, and what still waits in the end
    */
@@ -302,7 +304,7 @@ export class SupervisedCluster {
       const { state, reason, parts, leftMs } = now;
       const isHopeless = ({ subject, givenUp }: Part): boolean =>
         givenUp === 'for good' || (givenUp !== undefined && !this.#everReady.has(subject));
-      if (parts.length > 0 && parts.every(isHopeless)) throw new NothingStarts(now);
+      if (parts.length > 0 && parts.every(isHopeless) && !this.#hasWatch) throw new NothingStarts(now);
       for (const part of parts.filter((each) => each.state === 'failed' && !told.has(each.subject))) {
         told.add(part.subject);
         tellFailure(`${failureOf(part).message}.${part.givenUp === 'until a retry' ? ' It will be retried.' : ''}`);
