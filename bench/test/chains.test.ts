@@ -7,7 +7,7 @@ import { type Recorded, replay, replayAccount } from '../src/causes/chains/repla
 import { isFalselyConfirmed, isHarmful, isMisleading, isRight } from '../src/causes/chains/score.js';
 import { loadSets } from '../src/causes/chains/sets.js';
 import { partsOf } from './partial-facts.js';
-import { newestErrorIn } from './recorded-baseline.js';
+import { newestErrorsOf } from './recorded-baseline.js';
 
 const DIRECTORY = new URL('../results/chains/', import.meta.url);
 const SCENARIOS = [...(await loadSets()).values()].flat();
@@ -26,7 +26,7 @@ test.each(readdirSync(DIRECTORY))('the page for %s has the newest errors of both
     (each) => each?.facts ?? [],
   );
   const baseline = {
-    errors: ends.map(newestErrorIn),
+    errors: newestErrorsOf(ends),
     hasChange: change !== undefined || ends.some(({ changes }) => changes.length > 0),
   };
   expect(omissionsIn(await replayAccount(recording), recording[0]!.facts.at, baseline)).toEqual([]);

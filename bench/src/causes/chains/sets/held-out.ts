@@ -330,6 +330,7 @@ const DECOYS: readonly Scenario[] = [
     },
     root: 'quota',
     expected: ['bad-configuration', 'new-error'],
+    links: ['recent-change'],
     mentions: ['default_plan'],
     prepare: `echo '{"default_plan": 1}' > quota/plans.json`,
     warm: `seq 600 | sed 's/.*/setrange page& 9000 x/' | ${REDIS_CLI} > /dev/null`,

@@ -93,7 +93,9 @@ export function strengthOf(link: Link, root: RootCause, agoMs: Millis): 'firm' |
   if (!isEcho && hasBetterReason(link, root)) return undefined;
   if (root.name === 'database-lock' && sessions !== undefined && !isEcho) {
     if (usesAny(lead, sessions.blocked)) return 'firm';
-    return usesAny(lead, sessions.all) || !caller.signs.isWaiting ? undefined : 'possible';
+    // An examination that did not get to the caller's connections cannot tell whether they are the ones that wait.
+    const isUnseen = caller.signs.isPartial === true && lead.ports.length === 0 && !pointsTo(link);
+    return usesAny(lead, sessions.all) || !caller.signs.isWaiting || isUnseen ? undefined : 'possible';
   }
   if (!isEcho && !pointsTo(link)) return strengthByOnset(link, troubleMs - agoMs);
   // A callee that passes its probes may have had its problem for long, and without harm.

@@ -102,7 +102,9 @@ export const overloaded: CauseEntry = {
     const isFull = hasOverflow && queued > 0;
     const isCrowded = connections + queued >= CROWD_MIN && (queued > 0 || (process?.runnableShare ?? 0) > 0.9);
     // A program may listen long before it accepts, above all on busy processors. The probes of its start then wait in its queue.
-    const isBackedUp = queued >= QUEUE_MIN && facts.state !== 'starting';
+    // A short queue also forms while it is starved of CPU, which a late examination may have missed.
+    const isUnexamined = facts.isPartial === true && process === undefined;
+    const isBackedUp = queued >= QUEUE_MIN && facts.state !== 'starting' && !isUnexamined;
     if (!isCrowded && !isFull && !isBackedUp) return undefined;
     return {
       summary: say(isFull ? 'cause.overloaded.queue' : 'cause.overloaded'),
