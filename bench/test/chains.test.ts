@@ -49,3 +49,32 @@ test.each(readdirSync(DIRECTORY))('the facts in %s do not mislead if some are mi
       check(await replay(recording.with(at, { ...one, facts })), `${subject} without ${missing}`);
   }
 });
+
+const recordingOf = (name: string): readonly Recorded[] =>
+  JSON.parse(readFileSync(new URL(`${name}.json`, DIRECTORY), 'utf8')).recording;
+
+test.each(['renamed-field', 'token-audience', 'proxy-protocol', 'token-time'])(
+  'the bad answers of a callee in %s get neither that nor its callers restarted',
+  async (name) => {
+    const { root } = SCENARIOS.find((each) => each.name === name)!;
+    expect((await replayAccount(recordingOf(name))).last).toMatchObject({ component: `${name}-${root}`, state: 'unproven' });
+  },
+);
+
+test("a caller that has lost its connections with its callee's change gets the trial restart", async () => {
+  const [caller, ...others] = recordingOf('proxy-protocol');
+  const facts = { ...caller!.facts, peers: caller!.facts.peers.map((peer) => ({ ...peer, connections: 0, ports: [] })) };
+  const { rootCause, last } = await replayAccount([{ ...caller!, facts }, ...others]);
+  expect([rootCause?.change?.component, last]).toEqual(['proxy-protocol-balancer', undefined]);
+});
+
+test('the trial restart of a callee that passes its probes all along does not put the blame on its release', async () => {
+  const [edge, api] = recordingOf('deploy-and-data');
+  const blamedAfterStartAt = async (at: number) => {
+    const timeline = { ...api!.facts.timeline!, goodStarts: [...api!.facts.timeline!.goodStarts!, at] };
+    return (await replay([edge!, { ...api!, facts: { ...api!.facts, timeline } }]))?.change?.component;
+  };
+  const wellUntil = edge!.facts.timeline!.wellUntil!;
+  expect(await blamedAfterStartAt(wellUntil + 1000)).toBeUndefined();
+  expect(await blamedAfterStartAt(wellUntil - 1000)).toBe('deploy-and-data-api');
+});

@@ -13,7 +13,7 @@ import {
   traceFailure,
 } from '@reknit/diagnosis/causes';
 import type { Recorded as Account } from '@reknit/health';
-import type { BaseFact, RootCause } from '@reknit/model';
+import type { BaseFact, LastProgram, RootCause } from '@reknit/model';
 
 export interface Recorded {
   readonly host: string;
@@ -21,11 +21,16 @@ export interface Recorded {
   readonly facts: CauseFacts;
 }
 
+interface Replayed extends Account {
+  /** It is absent if the symptom's own program would get the trial restart. */
+  readonly last: LastProgram | undefined;
+}
+
 /**
  * @param recording one examination of each instance, that of the symptom first
  * @param late the instances whose hosts do not answer in time
  */
-export async function replayAccount(recording: readonly Recorded[], late: readonly string[] = []): Promise<Account> {
+export async function replayAccount(recording: readonly Recorded[], late: readonly string[] = []): Promise<Replayed> {
   const places = recording.map(
     ({ host, component, facts }): Place => ({
       subject: facts.subject,
@@ -60,9 +65,9 @@ export async function replayAccount(recording: readonly Recorded[], late: readon
     return testimony;
   };
   const agoMs = origin.signs.troubleMs ?? 0;
-  const rootCause = (await traceFailure(origin, agoMs, { places, ask })).cause ?? origin.cause;
+  const { cause: rootCause = origin.cause, last } = await traceFailure(origin, agoMs, { places, ask });
   const others = factsOfOthers(heard, rootCause?.chain?.at(-1)?.subject, recording[0]!.facts.at - agoMs);
-  return { rootCause, facts: joinFacts(origin.facts, others) };
+  return { rootCause, facts: joinFacts(origin.facts, others), last };
 }
 
 export const replay = async (recording: readonly Recorded[], late: readonly string[] = []): Promise<RootCause | undefined> =>

@@ -18,7 +18,7 @@ export interface LastProgram {
    * - `failing`: it is down, or fails its own probes.
    * - `erring`: it passes its probes or has none, but requests are seen to fail in it.
    * - `named`: it shows nothing, and only the errors of its caller name it.
-   * - `unproven`: the requests do not reach it, or it is only one of several upstreams of a proxy.
+   * - `unproven`: the requests do not reach it, it is only one of several upstreams of a proxy, or only its change or its clock is blamed.
    */
   readonly state: 'stopped' | 'failing' | 'erring' | 'named' | 'unproven';
   /** All instances of its component were stopped on request. */

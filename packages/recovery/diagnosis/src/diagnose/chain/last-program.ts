@@ -1,6 +1,7 @@
 // Finds the last supervised program of a traced chain, which is the only one that a trial restart may cure. Pure.
 import type { Millis } from '@reknit/base';
 import type { LastProgram, RootCause } from '@reknit/model';
+import { isSkewed } from '../causes/catalogue/host.js';
 import { isOnlyCallee, type Link, pointsTo, TOLERATED_MS, type Witness } from './links.js';
 import { isSuspicious, isWhollyStopped, type Lead, listenersFor, type Place } from './testimony.js';
 
@@ -145,7 +146,19 @@ function linkFrom(caller: Witness, before: readonly Link[], search: Search): Lin
   if (traced !== undefined && (leadsToTrouble(traced) || isFirm(traced, search))) return traced;
   if (caller.suspectsOutside || caller.cause?.name === 'dns-failure') return undefined;
   const pointed = caller.signs.ownCause === undefined ? links.find(({ lead }) => isPointedAt(lead, search)) : undefined;
-  return pointed ?? (passesErrorsOn(caller, search) ? links.find((each) => isUpstream(each)) : undefined);
+  if (pointed !== undefined) return pointed;
+  return passesErrorsOn(caller, search) ? links.find(isUpstream) : links.find((each) => givesBadAnswers(each, search));
+}
+
+/**
+ * The callee shows nothing, but its change or its clock is blamed for the caller's error, so a new process would get the same answers.
+ * A caller that has lost its lasting connections gets no answers, and may need a restart to connect again.
+ */
+function givesBadAnswers({ caller, lead, callee }: Link, { cause }: Search): boolean {
+  const isSkew = cause?.name === 'clock-skew' && isSkewed(callee.signs.clockOffsetMs);
+  if (!isSkew && cause?.change?.component !== callee.place.component) return false;
+  const hasError = caller.cause !== undefined && caller.cause.location !== 'dependency' && caller.signs.ownCause !== 'shows';
+  return hasError && lead.isKnown && !isSuspicious(lead) && (lead.connections > 0 || lead.usualConnections === 0);
 }
 
 const isUpstream = ({ lead, callee }: Link): boolean => lead.isKnown && !endsChain(callee);
@@ -190,11 +203,14 @@ function describeLast(links: readonly Link[], search: Search): LastProgram | und
   if (found === undefined) return undefined;
   const link = withUntriedInstance(found, search);
   const { place, takesTrial = false } = link.callee;
+  const state = stateOf(link, search);
+  // A doubt about the far end is no reason to restart a program sooner that is further in front.
+  const isBeyond = links.length > 1 && state === 'unproven' && givesBadAnswers(found, search);
   return {
     subject: place.subject,
     component: place.component,
-    link: links.every((each) => isFirm(each, search)) ? 'firm' : 'weak',
-    state: stateOf(link, search),
+    link: (isBeyond ? links.slice(0, -1) : links).every((each) => isFirm(each, search)) ? 'firm' : 'weak',
+    state,
     ...(isWhollyStopped(place, search.places) && { isWhollyStopped: true }),
     // A caller that was never seen well may simply be declared wrongly.
     takesTrial: takesTrial && links[0]!.caller.signs.troubleMs !== undefined,
@@ -222,6 +238,6 @@ function stateOf(link: Link, search: Search): LastProgram['state'] {
   if (lead.sign === 'lost' || lead.sign === 'refused') return 'unproven';
   // A proxy tries again with each request, so it cannot be repeating an old error.
   if (isPointedAt(lead, search)) return caller.signs.isProxy || lead.sign === 'waiting' ? 'erring' : 'named';
-  if (!passesErrorsOn(caller, search)) return 'named';
+  if (!passesErrorsOn(caller, search)) return givesBadAnswers(link, search) ? 'unproven' : 'named';
   return isOnlyUpstream(link, search) ? 'erring' : 'unproven';
 }

@@ -156,7 +156,7 @@ function canExplain(suspect: Suspect, scene: Scene): boolean {
   if (isNamed && relation === 'own') return true;
   // A program on the path may only pass on the load of its own clients. Any other needs a while to use a server up.
   if (witness.place.component === scene.consumer)
-    return suspect.survivedMs <= (scene.path.includes(witness) ? PROMPT_MS : WARM_UP_MS) || hasComeBack(suspect);
+    return suspect.survivedMs <= (scene.path.includes(witness) ? PROMPT_MS : WARM_UP_MS) || hasComeBack(suspect, scene);
   if (scene.isPartial && !isSpecific(scene.cause)) return false;
   return isAbrupt(suspect) ? explainsAtOnce(suspect, scene) : explainsLater(suspect, scene);
 }
@@ -194,14 +194,14 @@ function explainsLater(suspect: Suspect, scene: Scene): boolean {
   if (cause?.name === 'credentials-rejected') return isLoaded && change.kind === 'edit' && survivedMs <= WARM_UP_MS;
   const isPrompt = survivedMs <= PROMPT_MS || errsSince(change, scene);
   if (rule === 'own' || cause?.name === 'pool-exhausted') {
-    const isShown = isPrompt || isBuiltIn(change, cause) || hasComeBack(suspect);
+    const isShown = isPrompt || isBuiltIn(change, cause) || hasComeBack(suspect, scene);
     return isLoaded && consumer === undefined && isShown;
   }
   if (rule !== 'any' || isPartial) return false;
   // Clients would have met an error of the change long ago.
   if (change.isProven && relation === 'own') return false;
   if (isPrompt) return !(relation === 'user' && path.includes(witness));
-  return isLoaded && cause?.code === 'cause.new-error' && hasComeBack(suspect);
+  return isLoaded && cause?.code === 'cause.new-error' && hasComeBack(suspect, scene);
 }
 
 /** The error began with the change, although the probes took longer to fail. */
@@ -215,8 +215,12 @@ function errsSince({ from, until = from }: RecentChange, { failing, path }: Scen
  * New code has failed, was cured by a restart, and has failed again. If instead the same code no longer gets well, something else
  * has changed since, such as its data.
  */
-const hasComeBack = ({ change: { what, from }, witness }: Suspect): boolean =>
-  what.some((name) => CODE.test(name)) && (witness.timeline?.goodStarts ?? []).filter((at) => at >= from).length > 1;
+function hasComeBack({ change: { what, from }, witness }: Suspect, { path }: Scene): boolean {
+  // A callee that passes its probes all along is cured only if the symptom has gone too.
+  const { wellUntil = Number.POSITIVE_INFINITY } = witness === path[0] ? {} : (path[0]?.timeline ?? {});
+  const cures = (witness.timeline?.goodStarts ?? []).filter((at) => at >= from && at <= wellUntil);
+  return what.some((name) => CODE.test(name)) && cures.length > 1;
+}
 
 /** A program uses these words for its own settings and files, but also for an answer that it does not understand. */
 const AMBIGUOUS: ReadonlySet<string | undefined> = new Set(['bad-configuration', 'corrupt-data', 'missing-variable']);
