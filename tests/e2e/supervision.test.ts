@@ -3,9 +3,12 @@
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { limitWarnings } from '@reknit/launch';
+import type { HealthCondition } from '@reknit/health';
 import type { HumanPage, Incident } from '@reknit/model';
 import { expect, onTestFinished, test } from 'vitest';
-import { killQuietly, Workbench } from '../support/reknit-command.js';
+import { DAY_MS, datedCertificate } from '../support/dated-certificate.js';
+import { freePorts } from '../support/ports.js';
+import { COMMAND_PACE, killQuietly, Workbench } from '../support/reknit-command.js';
 
 class SupervisionSite extends Workbench {
   /** With the directory among its arguments, by which it is found and ended after the test. */
@@ -169,4 +172,27 @@ test('a program runs with its user, env file and limits; its page names an OOM k
   expect(page.text).toContain('out of memory');
   expect(site.run('incident', page.incident).output).toContain('out of memory');
   expect(site.incidents()[0]?.patient.exit).toMatchObject({ oomKilled: true });
+});
+
+test('a worker that is killed for memory and the certificate of an https probe are warnings', async () => {
+  const site = new SupervisionSite();
+  const [port] = await freePorts(1);
+  site.write('site.pem', await datedCertificate('shop.test', { leftMs: 9 * DAY_MS }));
+  const server = `const pem = fs.readFileSync('site.pem'); https.createServer({ cert: pem, key: pem }, (_, answer) => answer.end()).listen(${port})`;
+  site.declare({
+    pool: {
+      command: site.sh(`while :; do rm grow 2>/dev/null && head -c 300000000 /dev/zero | tail -n 1 >/dev/null; sleep 0.2; done`),
+      limits: { memory: '32MB' },
+    },
+    shop: { command: [process.execPath, '-e', server, site.path('script')], detect: [{ http: `https://127.0.0.1:${port}/` }] },
+  });
+  const running = await site.begin();
+  const codes = (): Record<string, string | undefined> =>
+    Object.fromEntries(site.json<{ conditions: HealthCondition[] }>('status').conditions.map(({ id, code }) => [id, code]));
+  await expect.poll(codes, COMMAND_PACE).toMatchObject({ 'tls/shop.test': 'tls.expiring', 'component/shop': 'component.ok' });
+  expect(codes()).not.toHaveProperty('memory/pool');
+  if (limitWarnings({ memoryBytes: 1 }).length > 0) return expect(running.output).toContain('pool: limits.memory is not enforced');
+  site.write('grow');
+  await expect.poll(codes, COMMAND_PACE).toMatchObject({ 'memory/pool': 'memory.killed', 'component/pool': 'component.ok' });
+  expect(site.run('why', 'pool').output).toContain('the kernel killed one of its processes');
 });

@@ -169,7 +169,11 @@ export async function runBatch(faults: readonly Fault[], directory: string): Pro
       if (incident !== undefined) answers.set(name, { answer: cause?.name ?? 'unknown', cause, isFinal, incident });
     }
   }
-  const notices: readonly SubjectNotice[] = JSON.parse((await reknit('status', '--json')).stdout).notices ?? [];
+  const status: { notices?: SubjectNotice[]; conditions?: { code?: string; components?: string[] }[] } = JSON.parse(
+    (await reknit('status', '--json')).stdout,
+  );
+  const filling = (status.conditions ?? []).flatMap(({ code, components = [] }) => (code?.startsWith('disk.') ? components : []));
+  const notices = [...filling.map((name) => ({ subject: `${name}-1`, kind: 'disk-filling' })), ...(status.notices ?? [])];
   const recorded = readFileSync(recording, 'utf8')
     .split('\n')
     .slice(0, -1)

@@ -22,6 +22,9 @@ const NAMES: Readonly<Record<HealthCondition['kind'], Text>> = {
   agent: 'The agent on {name}',
   proxy: 'The proxy on {name}',
   revision: 'The revision of the fleet',
+  disk: 'The disk of {name}',
+  tls: 'The certificate of {name}',
+  memory: 'The memory of {name}',
 };
 
 const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {
@@ -34,10 +37,13 @@ const SENTENCES: Readonly<Record<HealthCondition['state'], Text>> = {
 export const nameOf = ({ kind, name, backup }: HealthCondition): string =>
   t(backup ? 'The backup of {name}' : NAMES[kind], { name });
 
+const wordsOf = ({ kind, state, isStopped }: HealthCondition): Text =>
+  ['disk', 'tls', 'memory'].includes(kind) ? '{what} needs attention' : isStopped ? '{what} is stopped' : SENTENCES[state];
+
 const sentenceOf = (condition: HealthCondition): string =>
   condition.refusesWrites
     ? t('{what} refuses writes', { what: nameOf(condition) })
-    : t(condition.isStopped ? '{what} is stopped' : SENTENCES[condition.state], { what: nameOf(condition) });
+    : t(wordsOf(condition), { what: nameOf(condition) });
 
 /** Its state is ok, but the judge has counted the errors in its log. */
 export const logsErrors = ({ code }: HealthCondition): boolean => code === 'component.logs-errors';

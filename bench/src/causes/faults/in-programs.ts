@@ -220,8 +220,8 @@ export const IN_PROGRAMS: readonly Fault[] = [
   {
     name: 'py-disk-filling',
     expected: ['disk-filling'],
-    program: python({ work: "with open('data/trace', 'ab') as file: file.write(bytes(100000 * on))" }),
-    prepare: 'disk data size=40m',
+    program: python({ work: "with open('data/trace', 'ab') as file: file.write(bytes(100000 * on * (file.tell() < 3500000)))" }),
+    prepare: 'disk data size=4m',
     inject: 'on',
   },
   {

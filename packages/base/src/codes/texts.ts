@@ -8,6 +8,7 @@ import { DATABASES } from './texts/databases.js';
 import { DETAILS } from './texts/details.js';
 import { ERRORS } from './texts/errors.js';
 import { FACTS } from './texts/facts.js';
+import { MACHINE } from './texts/machine.js';
 import { OWNERS } from './texts/owners.js';
 import { REFUSALS } from './texts/refusals.js';
 import { REPAIRS } from './texts/repairs.js';
@@ -19,6 +20,7 @@ export type Texts = typeof CONDITIONS &
   typeof CAUSE_TEXTS &
   typeof FACTS &
   typeof REPAIRS &
+  typeof MACHINE &
   typeof OWNERS &
   typeof REFUSALS &
   typeof DETAILS &
@@ -33,6 +35,7 @@ export const TEXTS: Texts = {
   ...CAUSE_TEXTS,
   ...FACTS,
   ...REPAIRS,
+  ...MACHINE,
   ...OWNERS,
   ...REFUSALS,
   ...DETAILS,

@@ -13,6 +13,7 @@ export const CAUSE_TEXTS = {
   'cause.certificate-expired': 'the TLS certificate of {service} has expired',
   'cause.certificate-expired.early': 'the TLS certificate of {service} is not valid yet',
   'cause.certificate-expired.own': 'its own TLS certificate has expired',
+  'cause.certificate-expired.served': 'its TLS certificate for {name} has expired',
   'cause.clock-skew': 'the clock of its host is {offset}',
   'cause.clock-skew.host': 'the clock of host {host} is {offset}',
   'cause.corrupt-data': '{path} is corrupt',

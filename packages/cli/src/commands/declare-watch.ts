@@ -33,6 +33,8 @@ export function addWatch(program: ReknitCommand): void {
     .option('--no-heartbeat', 'remove all heartbeats')
     .option('--ignore <name>', 'leave out a service, a mount point or a certificate; * matches any text (repeatable)', repeated)
     .option('--unignore <name>', 'watch it again (repeatable)', repeated)
+    .option('--handshakes', 'read the certificates of local TLS listeners again')
+    .option('--no-handshakes', 'never connect to a local TLS listener to read its certificate')
     .option('--data <dir>', 'the data directory (default: /var/lib/reknit-watch for root, else ~/.local/state/reknit/watch)')
     .option(
       '--dashboard-port <port>',
@@ -66,7 +68,7 @@ Further fields of "pages:" follow after spaces, such as 'https://ntfy.example.co
 
 Exit codes:
   0  no failure was found, or the watch was started, changed or stopped
-  1  a channel has refused its test; with --once: something is broken, or an owner that runs does not answer
+  1  a channel has refused its test; with --once: something is broken or has a warning, or an owner that runs does not answer
   2  invalid arguments
   3  neither systemd nor Docker answers`,
     )

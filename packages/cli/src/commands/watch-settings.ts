@@ -23,6 +23,7 @@ export interface SettingFlags {
   readonly heartbeat?: readonly string[] | false;
   readonly ignore?: readonly string[];
   readonly unignore?: readonly string[];
+  readonly handshakes?: boolean;
 }
 
 /** The settings reach the background process through the data directory, because its arguments are public. */
@@ -31,18 +32,20 @@ export const withoutSettings = <Flags extends SettingFlags>({
   heartbeat,
   ignore,
   unignore,
+  handshakes,
   ...rest
 }: Flags): Omit<Flags, keyof SettingFlags> => rest;
 
 /** Returns undefined if no flag changes a setting. @throws OperationError */
-export function editOf({ page, heartbeat, ignore, unignore }: SettingFlags): WatchEdit | undefined {
-  if ((page ?? heartbeat ?? ignore ?? unignore) === undefined) return undefined;
+export function editOf({ page, heartbeat, ignore, unignore, handshakes }: SettingFlags): WatchEdit | undefined {
+  if ((page ?? heartbeat ?? ignore ?? unignore ?? handshakes) === undefined) return undefined;
   const specs = parseChannels({ page: page || [], heartbeat: heartbeat || [] }, process.env);
   return {
     channels: page === undefined ? undefined : specs.filter((each) => !isHeartbeat(each)),
     heartbeats: heartbeat === undefined ? undefined : specs.filter(isHeartbeat),
     ignore,
     unignore,
+    fields: handshakes === undefined ? undefined : { handshakes },
   };
 }
 

@@ -142,17 +142,17 @@ async function start(dataDir: string, options: StartOptions): Promise<number> {
 }
 
 /** What the watch in this directory has found keeps its name, and what it ignores is left out. */
-function lookIn(dataDir: string, runtime: Runtime): Promise<Look> {
+function lookIn(dataDir: string, runtime: Runtime, handshakes?: boolean): Promise<Look> {
   const config = readAgentConfig(dataDir);
   return lookAtMachine(runtime, {
     known: readFound(dataDir).services,
-    watch: settingsOfWatch(config).watch,
+    watch: { ...settingsOfWatch(config).watch, ...(handshakes !== undefined && { handshakes }) },
     host: config?.gossip?.host,
   });
 }
 
-async function lookOnce(dataDir: string, { json }: StartOptions): Promise<number> {
-  const look = await lookIn(dataDir, quietRuntime());
+async function lookOnce(dataDir: string, { json, handshakes }: WatchOptions): Promise<number> {
+  const look = await lookIn(dataDir, quietRuntime(), handshakes);
   if (json === true) jsonDocument<'watch'>({ format: 1, kind: 'look', ...look });
   const terminal = terminalFor({ json });
   for (const line of lookLines(terminal.paint, look, Date.now())) terminal.line(line);

@@ -3,8 +3,10 @@
 import {
   blamesOn,
   describeBlame,
+  describeState,
   type Health,
   type HealthCondition,
+  isOfMachine,
   noticesToShow,
   nounOf,
   problemsAmong,
@@ -39,7 +41,7 @@ function linesOf(paint: Paint, condition: HealthCondition, problems: readonly He
   const colour = expected ? paint.dim : state === 'degraded' ? paint.yellow : paint.red;
   const rows = rowsOfAccount(condition, condition.evidenceAt ?? Date.now());
   const lines = [
-    `  ${colour((condition.isStopped ? 'stopped' : state).padEnd(STATE_WIDTH))}  ${paint.bold(nounOf(condition))}: ${rootCause ? describeRootCause(rootCause) : reason}`,
+    `  ${colour((condition.isStopped ? 'stopped' : state).padEnd(STATE_WIDTH))}  ${paint.bold(isOfMachine(condition) ? describeState(condition) : nounOf(condition))}: ${rootCause ? describeRootCause(rootCause) : reason}`,
     ...labelledLines(paint, rootCause ? [...rows, ['state', reason]] : rows, INDENT),
     ...lossLines(paint, loss, INDENT),
   ];

@@ -1,5 +1,6 @@
 // Prints what `reknit watch` has found: a line for each service, then the causes of the broken ones, and what could not be seen.
 
+import { describeState, nounOf } from '@reknit/health';
 import { describeRootCause } from '@reknit/model';
 import { plural } from '@reknit/operations/common';
 import { isBroken, type Look, type LookedService } from '@reknit/operations/watch';
@@ -43,7 +44,24 @@ function detailsOf(paint: Paint, service: LookedService, now: number): readonly 
   return [`  ${paint.bold(headline)}`, ...labelledLines(paint, rows), ''];
 }
 
-function summaryOf({ services, lacks }: Look): string {
+/** A certificate that is valid needs no line. */
+function machineLines(paint: Paint, { machine }: Look): readonly string[] {
+  return machine.flatMap((condition) => {
+    const { kind, state, reason, next } = condition;
+    if (state === 'ok') return kind === 'memory' ? `  ${paint.yellow('note')}  ${nounOf(condition)}: ${reason}` : [];
+    const headline = `  ${(state === 'down' ? paint.red : paint.yellow)('warning')}  ${paint.bold(describeState(condition))}: ${reason}`;
+    return [headline, ...labelledLines(paint, next === null ? [] : [['next', next]]), ''];
+  });
+}
+
+function summaryOf(look: Look): string {
+  const warnings = look.machine.filter(({ state }) => state !== 'ok').length;
+  if (warnings === 0) return summaryOfServices(look);
+  const count = `The machine has ${plural(warnings, 'warning')}.`;
+  return look.services.some(isBroken) ? `${summaryOfServices(look)} ${count}` : `${count} No service was seen to fail.`;
+}
+
+function summaryOfServices({ services, lacks }: Look): string {
   const unknown = services.filter(({ state }) => state === 'unknown').length;
   const broken = services.filter(isBroken).length - unknown;
   const unprobed = services.filter(({ state }) => state === 'running').length;
@@ -70,6 +88,7 @@ export function lookLines(paint: Paint, look: Look, now: number): readonly strin
   return [
     ...(rows.length === 0 ? [] : [...rows, '']),
     ...services.filter(isBroken).flatMap((service) => detailsOf(paint, service, now)),
+    ...machineLines(paint, look),
     ...lacks.map(({ text, isFault }) => `  ${isFault ? paint.red('warning') : paint.yellow('note')}  ${text}`),
     ...(ignore === undefined ? [] : [`  ${paint.yellow('ignored')}  ${ignore.join(', ')}`]),
     `  ${summaryOf(look)}`,

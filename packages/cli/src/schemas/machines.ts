@@ -1,5 +1,5 @@
 // The output of the commands that prepare, upgrade and examine machines.
-import { BASE_FACT, flag, integer, list, oneOf, ordinal, ROOT_CAUSE, text, texts } from '@reknit/host/commands';
+import { BASE_FACT, CONDITION, flag, integer, list, oneOf, ordinal, ROOT_CAUSE, text, texts } from '@reknit/host/commands';
 import * as v from 'valibot';
 import { document, object, rows, TIME, UNSAFE } from './parts.js';
 
@@ -10,6 +10,9 @@ const SNAPSHOT = {
   revision: integer(),
   keys: integer(),
 };
+
+/** The schema of a look refers to no other file. */
+const { id, kind, name, state, reason, code, values, evidenceAt, since, next, components, endsAt } = CONDITION.entries;
 
 export const MACHINE_OUTPUTS = {
   bundle: document('reknit bundle --json', '', {
@@ -107,7 +110,11 @@ export const MACHINE_OUTPUTS = {
     'What was found at one moment. Without --once it is the first line, and those of `up` follow.',
     {
       kind: v.literal('look'),
-      isWell: flag('no service is failing, down or unknown, and each owner that runs answers'),
+      isWell: flag('no service is failing, down or unknown, each owner that runs answers, and `machine` is ok'),
+      machine: rows(
+        { id, kind, name, state, reason, code, values, evidenceAt, since, next, components, endsAt },
+        'the conditions of the served certificates, the disks in trouble, and the kills for memory',
+      ),
       services: rows({
         component: text('its name in other commands'),
         kind: oneOf(['unit', 'container']),

@@ -7,7 +7,7 @@ const EXPECTED = 'true, or a map such as { ignore: [NAME] }';
 
 const ignored = textOf(
   'the name of a service or a mount point, such as nginx, "runner-*" or /mnt/old',
-  v.pipe(v.string(), v.regex(/^\P{Cc}{1,255}$/u)),
+  v.pipe(v.string(), v.nonEmpty(), v.maxLength(255), v.check((name) => !/\p{Cc}/u.test(name))),
 );
 
 export const watchSettings = map(EXPECTED, {
@@ -15,9 +15,20 @@ export const watchSettings = map(EXPECTED, {
     omitEmpty(oneOrMany(ignored)),
     'What the watch leaves out: services by either of their names, mount points and certificates. `*` stands for any text.',
   ),
+  handshakes: field(
+    flag,
+    'With `false` the agent never connects to a local listener to read its certificate. An https probe still warns of its own. The default is `true`.',
+  ),
+  discover: field(
+    flag,
+    'With `false` no units and containers are added to the declared components, and the other fields still hold. The default is `true`.',
+  ),
 });
 
 export type WatchSettings = Output<typeof watchSettings>;
+
+export const discovers = <Settings extends WatchSettings>(watch: Settings | undefined): watch is Settings =>
+  watch !== undefined && watch.discover !== false;
 
 /** Each service that is found becomes a copy of the template, so the agent needs no reader for YAML. */
 export type Watch<Component> = WatchSettings & { readonly template: Component };

@@ -7,6 +7,7 @@ import { DATABASES } from './codes/databases.js';
 import { DETAILS } from './codes/details.js';
 import { ERRORS } from './codes/errors.js';
 import { FACTS } from './codes/facts.js';
+import { MACHINE } from './codes/machine.js';
 import { OWNERS } from './codes/owners.js';
 import { REFUSALS } from './codes/refusals.js';
 import { REPAIRS } from './codes/repairs.js';
@@ -18,6 +19,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...CAUSES,
   ...FACTS,
   ...REPAIRS,
+  ...MACHINE,
   ...OWNERS,
   ...REFUSALS,
   ...DETAILS,

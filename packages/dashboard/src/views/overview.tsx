@@ -56,7 +56,7 @@ export function OverviewView(): JSX.Element {
         <Tile title="Store" kinds={['store', 'keyspace']} none="This fleet has no store members." />
         <Tile title="Components" kinds={['component']} none="Declare programs in reknit.yaml." />
         <Tile title="Backup" kinds={['backup']} none="No continuous backup is declared." />
-        <Tile title="Certificates" kinds={['certificates']} none="TLS is not in use." />
+        <Tile title="Certificates" kinds={['certificates', 'tls']} none="TLS is not in use." />
       </div>
       <CallGraph />
       <div class="columns">
@@ -91,7 +91,7 @@ function Tile({ title, kinds, none }: { title: Text; kinds: readonly HealthCondi
   const describe = (condition: HealthCondition): string =>
     condition.kind === 'component'
       ? t('{good} of {all} OK', { good, all: conditions.length })
-      : condition.backup
+      : condition.backup || condition.kind === 'tls'
         ? `${condition.name}: ${reasonOf(condition)}`
         : capitalised(withoutCommand(reasonOf(condition)));
   return (

@@ -7,6 +7,7 @@ import { Ago, Badge, Command, Fact } from '../parts/basics.js';
 import { CauseDetails, CauseSummary } from '../parts/cause.js';
 import { Icon } from '../parts/icon.js';
 import { incidentLink } from '../route.js';
+import type { Text } from '../text/chinese.js';
 import { clausesOf, reasonOf, summaryOf, translated } from '../text/coded.js';
 import { capitalised, clock, withoutCommand } from '../text/format.js';
 import { conditionLook } from '../text/states.js';
@@ -69,6 +70,8 @@ function Loss({ host, ...loss }: HostLoss & { host: HealthCondition }): JSX.Elem
   );
 }
 
+const ADVICE: Partial<Record<HealthCondition['kind'], Text>> = { tls: 'Renew the certificate' };
+
 function Answers({ problem, loss }: { problem: HealthCondition; loss: HostLoss | undefined }): JSX.Element {
   const { overview } = useFleet();
   const incident = incidentOf(overview, problem);
@@ -106,7 +109,7 @@ function Answers({ problem, loss }: { problem: HealthCondition; loss: HostLoss |
         ) : advice !== undefined ? (
           capitalised(advice)
         ) : next === undefined ? (
-          t('Nothing for now')
+          t(ADVICE[problem.kind] ?? 'Nothing for now')
         ) : (
           <Command text={next} host={problem.nextOn} />
         )}

@@ -32,11 +32,11 @@ import { calleesOf, destinationsOf } from './calls/traffic.js';
 import { addressesInFiles, CONFIG_FILE, declaredAddresses, declaredPaths, readDeclaredFiles, settingsOf } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour, withSiblings } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
-import { type Disk, isOn } from './disk-trends.js';
 import { collectChanges, collectDisks, collectPaths, type FileScope, hasNewSettings, isForOtherProcessor } from './file-facts.js';
 import { findFullMounts, namesMount } from './full-mounts.js';
 import { listenersAmong } from './habits.js';
 import { collectHost } from './host-facts.js';
+import type { DiskCheck } from './machine/disk-check.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
 import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
 import { hasServed, NEW_ERRORS_MS, type Recorder, type Run, suspectSince, versionOf } from './recorder.js';
@@ -61,7 +61,7 @@ export interface Examined {
   readonly view: SubjectView;
   readonly recorder: Recorder;
   readonly neighbours: () => readonly Neighbour[];
-  readonly disks: readonly Disk[];
+  readonly disks: DiskCheck | undefined;
   readonly stamp: () => number;
 }
 
@@ -289,9 +289,7 @@ export class FactCollection {
     const { errors, since, at, failedAtStart } = this.#facts;
     const declared = view.owned?.account ?? attempt(() => resolveAccount(view.managed.instance).ids);
     const user = declared ?? { uid: habits.uid ?? process.geteuid?.() ?? 0 };
-    const fullWhileWell = this.#of.disks
-      .filter((disk) => (disk.fullSince ?? at) <= since && isOn(disk, mounts))
-      .map(({ mount }) => mount);
+    const fullWhileWell = this.#of.disks?.nearlyFullFor(at - since, mounts) ?? [];
     const suspectsData = failedAtStart && errors.some((error) => says(error, PARSING));
     const scope: FileScope = { view, habits, mounts, user, suspectsData, fullWhileWell, skewMs: Date.now() - stamp() };
     if (this.#pids.length > 0) this.#add({ hasNewSettings: await hasNewSettings(this.run, scope) });

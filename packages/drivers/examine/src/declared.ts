@@ -34,7 +34,7 @@ export function declaredAddresses({ instance }: Declaration, variables: readonly
 }
 
 export const CONFIG_FILE: RegExp = /\.(?:conf|cfg|ini|toml|ya?ml|properties)$/;
-const SCRIPT_FILE = /\.(?:[cm]?js|py|rb|php|sh|json)$/;
+export const SCRIPT_FILE: RegExp = /\.(?:[cm]?js|py|rb|php|sh|json)$/;
 const INCLUDE = /^[ \t]{0,40}%?include\w{0,10}[ \t]{1,8}["']?([\w./*-]{1,300})|[;{] {0,8}include ([\w./*-]{1,300})/gim;
 
 /** Python's servers and workers name their script as a module: `shop.wsgi:application`, `-m worker` or `-A tasks`. */
@@ -73,7 +73,7 @@ export async function readDeclaredFiles(
   return texts;
 }
 
-async function expand(pattern: string, mounts: readonly Mount[]): Promise<readonly string[]> {
+export async function expand(pattern: string, mounts: readonly Mount[]): Promise<readonly string[]> {
   const [prefix = '', suffix] = basename(pattern).split('*');
   if (suffix === undefined) return [pattern];
   const names = (await onMountOf(dirname(pattern), mounts, fs.promises.readdir)) ?? [];

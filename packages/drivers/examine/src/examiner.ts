@@ -43,11 +43,12 @@ import { FactCollection } from './collect-facts.js';
 import { declaredPaths } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
 import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
-import { DiskTrends } from './disk-trends.js';
 import type { ExaminedInstance } from './examined-instance.js';
 import { recordingOf, secretsIn } from './finding-secrets.js';
 import { isJudgedByFiles } from './inspect-program.js';
 import { ListenerWatch } from './listener-watch.js';
+import type { DiskCheck } from './machine/disk-check.js';
+import type { MachineService } from './machine/survey.js';
 import { readOpenFiles } from './open-files.js';
 import { lookAtPolls } from './polls.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
@@ -127,10 +128,11 @@ export class Examiner {
   readonly databases: Map<string, () => Promise<DatabaseActivity> | undefined> = new Map();
   /** The driver of each owned service enters here how its view differs. */
   readonly owned: Map<string, (view: SubjectView) => SubjectView> = new Map();
+  /** It tells which disks were nearly full before a failure. */
+  disks: DiskCheck | undefined;
   readonly #options: ExaminerOptions;
   readonly #stamp: () => number;
   readonly #recorders: Map<string, Recorder> = new Map();
-  readonly #disks: DiskTrends = new DiskTrends();
   readonly #calls: CallSurvey = new CallSurvey();
   #map: { readonly at: number; readonly map: ServiceMap } | undefined;
   readonly #listeners: ListenerWatch = new ListenerWatch();
@@ -159,6 +161,22 @@ export class Examiner {
     if (recorder.run.wasWellAtStop) recorder.changes.noteStop(this.#stamp());
   }
 
+  /** Returns the instances that have had a process, for the checks of the machine. It does no I/O. */
+  machineServices(): readonly MachineService[] {
+    return [...this.#recorders].flatMap(([subject, { run }]) => {
+      const managed = this.#options.bySubject.get(subject);
+      if (managed === undefined) return [];
+      const { name: component, unit, container } = managed.component;
+      const viewNow = (): SubjectView | undefined => (this.#options.bySubject.has(subject) ? this.#viewOf(subject) : undefined);
+      return {
+        ...{ subject, component, unit, run: run.startedAt, isContainer: container !== undefined },
+        probes: managed.instance.detect.flatMap((spec) => (spec.kind === 'probe' ? spec.probe : [])),
+        pids: () => viewNow()?.pids() ?? [],
+        network: () => viewNow()?.owned?.network,
+      };
+    });
+  }
+
   notices(subject: string): readonly SubjectNotice[] {
     return this.#recorders.get(subject)?.notices ?? [];
   }
@@ -183,7 +201,7 @@ export class Examiner {
 
   /** Learns at once what one look can show of the calls. It takes several seconds if there are brief ones. */
   async surveyCalls(): Promise<void> {
-    for (const [subject, recorder] of this.#recorders) await recorder.sample(this.#viewOf(subject), this.#disks.disks);
+    for (const [subject, recorder] of this.#recorders) await recorder.sample(this.#viewOf(subject));
     await Promise.allSettled([...this.#recorders.values()].map(({ run }) => run.files?.texts));
     await this.#finishSurveys();
     await this.#calls.look(new ServiceMap(this.#neighbours()), this.#stamp(), Number.POSITIVE_INFINITY);
@@ -225,10 +243,7 @@ export class Examiner {
       const neighbours = (): readonly Neighbour[] => this.#neighbours();
       const recorder = this.#recorderOf(subject);
       recorder.standing ??= inDisk(request.earlier);
-      const collection = new FactCollection(
-        { view, recorder, neighbours, disks: this.#disks.disks, stamp: this.#stamp },
-        request,
-      );
+      const collection = new FactCollection({ view, recorder, neighbours, disks: this.disks, stamp: this.#stamp }, request);
       const facts = await collection.collect();
       const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
       const recording = process.env.REKNIT_RECORD_FACTS;
@@ -372,18 +387,13 @@ export class Examiner {
     const round = Math.floor(this.#options.runtime.clock.now() / SAMPLE_EVERY_MS);
     const isDue = round !== this.#round;
     this.#round = round;
-    if (isDue)
-      await this.#disks.sample(
-        [...this.#recorders.values()].flatMap(({ habits }) => habits.mounts),
-        this.#stamp(),
-      );
     let mounts: readonly Mount[] | undefined;
     const mountsNow = (): readonly Mount[] => (mounts ??= readMounts());
     let turnAt = performance.now();
     for (const [subject, recorder] of this.#recorders) {
       if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
       else if ((isDue && (!recorder.isOnlyWatched || round % WATCHED_EVERY_ROUNDS === 0)) || recorder.isYoung)
-        await recorder.sample(this.#viewOf(subject), this.#disks.disks, mountsNow);
+        await recorder.sample(this.#viewOf(subject), mountsNow);
       else if (isDue && recorder.isWriting) await recorder.readLogs(this.#viewOf(subject), true);
       if (performance.now() - turnAt > SLICE_MS) turnAt = await nextTurn().then(() => performance.now());
     }

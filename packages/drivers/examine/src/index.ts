@@ -8,4 +8,6 @@ export { inspectProgram, isJudgedByFiles } from './inspect-program.js';
 export { timeOfLine } from './line-time.js';
 export { LogSource } from './log-source.js';
 export { lookAtQueues } from './look-at-queues.js';
+export { MachineChecks, type MachineChecksOptions, type MachineSettings } from './machine/machine-checks.js';
+export type { MachineService } from './machine/survey.js';
 export type { AskedProbe, OwnNetwork, SubjectView, Wiring } from './subject-view.js';

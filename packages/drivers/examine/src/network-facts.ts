@@ -2,7 +2,6 @@
 // connected to. The log merely chooses among those.
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { connect } from 'node:tls';
 import type { Millis } from '@reknit/base';
 import {
   addressesIn,
@@ -15,7 +14,7 @@ import {
   portOf,
   says,
 } from '@reknit/diagnosis/causes';
-import { askTcp, REMOTE, serverAt, within } from '@reknit/linux';
+import { askCertificate, askTcp, REMOTE, serverAt, within } from '@reknit/linux';
 import type { RootCause } from '@reknit/model';
 import { isWildcard } from './addresses.js';
 import { descriptorsOf, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
@@ -104,15 +103,11 @@ async function contact(
   return { reach: 'accepted', certificate: wantsCertificate ? await certificateAt(host, port, name, now) : undefined };
 }
 
-/** Nothing is sent after the handshake, so the certificate need not be trusted. */
 async function certificateAt(host: string, port: number, name: string, now: number): Promise<PeerFacts['certificate']> {
-  const socket = connect({ host, port, rejectUnauthorized: false, ...(name !== host && { servername: name }) });
-  const shown = new Promise<string>((resolve, reject) =>
-    socket.on('secureConnect', () => resolve(socket.getPeerCertificate().valid_to)).on('error', reject),
-  );
-  const validTo = await within(CONNECT_MS, shown);
-  socket.destroy();
-  return validTo === undefined ? undefined : { validTo, isExpired: Date.parse(validTo) <= now };
+  const shown = await within(CONNECT_MS, askCertificate({ host, port, serverName: name === host ? undefined : name }));
+  return typeof shown === 'object'
+    ? { validTo: new Date(shown.endsAt).toUTCString(), isExpired: shown.endsAt <= now }
+    : undefined;
 }
 
 /** @param pids is asked last, because the instance may have been started again, and then holds its port rightly */

@@ -22,7 +22,6 @@ import { isFront } from '@reknit/proxy';
 import { ChangeLog, type Edit } from './change-log.js';
 import { addressesInFiles, readDeclaredFiles } from './declared.js';
 import { countDescriptors } from './descriptors.js';
-import { type Disk, isOn } from './disk-trends.js';
 import { EditedFiles } from './edited-files.js';
 import { ownOutputFrom } from './examined-instance.js';
 import { Habits } from './habits.js';
@@ -125,7 +124,7 @@ export class Recorder {
     this.changes.noteStart(this.run.startedAt, component.release ?? view.managed.instance.cwd, versionOf(component));
     this.#trends = { memory: new Trend(), descriptors: new Trend() };
     this.logs.rhythms = new Rhythms();
-    this.notices = this.notices.filter(({ kind }) => kind === 'disk-filling');
+    this.notices = [];
     this.#surveyAt = 0;
     this.#firstWellAt = undefined;
   }
@@ -193,7 +192,7 @@ export class Recorder {
     return asked.find(({ answer }) => answer.outcome !== 'good') ?? asked[0];
   }
 
-  async sample(view: SubjectView, disks: readonly Disk[], mountsNow: typeof readMounts = readMounts): Promise<void> {
+  async sample(view: SubjectView, mountsNow: typeof readMounts = readMounts): Promise<void> {
     const pids = view.pids();
     const probe = this.checkProbes(view, pids.length > 0);
     const at = this.#stamp();
@@ -216,7 +215,7 @@ export class Recorder {
     if (at - (this.history.at(-1)?.at ?? 0) >= 0.9 * SAMPLE_EVERY_MS) this.#record(pids, probe);
     if (pids.length === 0) this.notices = [];
     else
-      this.notices = (await this.#noticesAt(view, disks, isWell)).map((notice) =>
+      this.notices = (await this.#noticesAt(view, isWell)).map((notice) =>
         presentable(notice, createRedactor(this.secretsOf(view))),
       );
   }
@@ -342,7 +341,7 @@ export class Recorder {
     return { sample, cpuMs };
   }
 
-  async #noticesAt({ managed, pids }: SubjectView, disks: readonly Disk[], isWell: boolean): Promise<readonly SubjectNotice[]> {
+  async #noticesAt({ managed, pids }: SubjectView, isWell: boolean): Promise<readonly SubjectNotice[]> {
     const { subject, limits } = managed.instance;
     const at = this.#stamp();
     const isDatabase = managed.component.replication !== undefined;
@@ -354,7 +353,6 @@ export class Recorder {
       // The memory of a database is its data and its cache.
       memory: { growths: isDatabase ? [] : this.#trends.memory.growths, limit: limits?.memoryBytes ?? HOST_MEMORY_BYTES },
       descriptors: { growths: this.#trends.descriptors.growths, limit: this.habits.descriptorLimit },
-      disks: disks.filter((disk) => isOn(disk, this.habits.mounts)),
       surges,
       stalled,
       hasWaitingWork: (stalled ?? surges[0]) !== undefined && (await this.#waitingWork.check(pids(), at)),

@@ -13,6 +13,8 @@ export interface OwnNetwork {
   /** The ports that it exposes, and the one behind each port of this machine. */
   readonly ports: readonly number[];
   readonly publishedPorts: ReadonlyMap<number, number>;
+  /** The address of this machine at which each of those is published. */
+  readonly published: readonly { readonly inner: number; readonly host: string; readonly port: number }[];
   /** Returns the addresses at which one of its listeners is reached from outside. */
   reachedAt(listener: string): readonly string[];
 }

@@ -30,7 +30,7 @@ test('the error before each exit stays new, while one that the program survives 
 test('the last sample counts the errors that the examination has read', async () => {
   let now = 10_000;
   const recorder = new Recorder(view, {} as never, () => now);
-  await recorder.sample(view, []);
+  await recorder.sample(view);
   now += 3000;
   const history = recorder.historyUntilNow([], undefined);
   recorder.logs.errorCount += 30;

@@ -48,6 +48,7 @@ export { WHITE_SPACE_HINT } from './password-hint.js';
 export { askGrpc } from './probes/ask-grpc.js';
 export { askHttp } from './probes/ask-http.js';
 export { askTcp } from './probes/ask-tcp.js';
+export { askCertificate, type Certificate, certificateIn, probedCertificate, type TlsAddress } from './probes/certificates.js';
 export { serverAt } from './probes/greetings.js';
 export { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe } from './probes/heartbeat.js';
 export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-request.js';
@@ -86,6 +87,7 @@ export {
   entryOf,
   environmentOf,
   hasKillPending,
+  hasOwnNamespace,
   isHidden,
   isLiving,
   listDirectory,

@@ -2,6 +2,7 @@ export { lookAtQueues } from '@reknit/examine';
 export { examineOwned } from './examine-owned.js';
 export { lookAtCalls } from './look-at-calls.js';
 export { factsOfLook } from './look-facts.js';
+export { checkMachine } from './look-machine.js';
 export { OwnedDriver } from './owned-driver.js';
 export { ownedSecretsOf } from './owned-secrets.js';
 export { componentCalled } from './real-names.js';

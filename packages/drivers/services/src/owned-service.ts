@@ -4,7 +4,7 @@ import { type Millis, messageOf } from '@reknit/base';
 import { type Said, say } from '@reknit/base/codes';
 import type { TailPosition } from '@reknit/diagnosis';
 import type { SubjectView } from '@reknit/examine';
-import { type Mount, readMounts } from '@reknit/linux';
+import { hasOwnNamespace, type Mount, readMounts } from '@reknit/linux';
 import type { ActOutcome, Order, OwnerReport, ProcessEnd, Signal } from '@reknit/model';
 import {
   logFilesOf,
@@ -25,7 +25,7 @@ import { OutputCopy } from './output-copy.js';
 import type { ServiceSecrets } from './owned-secrets.js';
 import { OwnerChanges } from './owner-changes.js';
 import { findRisk } from './restart-risk.js';
-import { asDeclaredByOwner, hasOwnNamespace, mountsWithoutProcess, networkOf, wiringOf, withSources } from './service-view.js';
+import { asDeclaredByOwner, mountsWithoutProcess, networkOf, wiringOf, withSources } from './service-view.js';
 import { bindingOf, commandToLook, OWNER_NAMES, pendingMsMax, type ServiceName, standingOf } from './standing.js';
 
 /** The last lines of a process reach the owner's log a moment after its exit. */

@@ -2,7 +2,7 @@
 import { portOf } from '@reknit/diagnosis/causes';
 import type { ExaminedInstance, OwnNetwork, Wiring } from '@reknit/examine';
 import { isWildcard, machineId, reachedAt } from '@reknit/examine';
-import { type Mount, mountOf, readLink, readMounts } from '@reknit/linux';
+import { type Mount, mountOf, readMounts } from '@reknit/linux';
 import type { ServiceDeclaration } from '@reknit/owners';
 import type { ServiceName } from './standing.js';
 
@@ -34,12 +34,6 @@ export function asDeclaredByOwner(
     instance: { ...managed.instance, ...declared, command, args, envFiles },
     ...(unreadEnvFiles.length === 0 && { variables: env }),
   };
-}
-
-/** False also if this user may not look. */
-export function hasOwnNamespace(pid: number | undefined, kind: 'mnt' | 'net'): boolean {
-  const theirs = pid === undefined ? '' : readLink(`/proc/${pid}/ns/${kind}`);
-  return theirs !== '' && theirs !== readLink(`/proc/self/ns/${kind}`);
 }
 
 /**
@@ -88,6 +82,7 @@ export function networkOf(declaration: ServiceDeclaration, pid: number | undefin
     addresses,
     ports: ports.map(({ port }) => port),
     publishedPorts: new Map(ports.flatMap(({ port, published }) => (published ? [[published.port, port] as const] : []))),
+    published: ports.flatMap(({ port, published }) => (published ? [{ inner: port, ...published }] : [])),
     reachedAt(listener) {
       const port = portOf(listener);
       if (!isWildcard(listener) && addresses.every((address) => listener !== `${address}:${port}`)) return [];

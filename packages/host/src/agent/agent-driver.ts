@@ -34,6 +34,8 @@ export interface AgentDriver extends Peers {
   readonly processDriver: () => ComponentDriver;
   /** The part of that which runs units and containers. */
   readonly ownedDriver: () => OwnedDriver;
+  /** This is undefined until there is a component. */
+  readonly examiner: () => ComponentDriver['examiner'];
   /** The sharded keyspaces that this host's members know. */
   readonly keyspaces: () => readonly string[];
   /** This is undefined if the agent is the only one. */
@@ -163,6 +165,7 @@ export async function createAgentDriver(
     driver: gossip === undefined ? own : combineDrivers([own], gossip),
     processDriver: () => open().both,
     ownedDriver: () => open().owned,
+    examiner: () => opened?.both.examiner,
     keyspaces: () => nodeDrivers[0]?.keyspaces() ?? [],
     gossip,
     roster,

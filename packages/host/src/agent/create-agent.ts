@@ -35,6 +35,7 @@ import { EventLog } from './event-log.js';
 import { withVotes } from './gossip/describe-votes.js';
 import type { Gossip } from './gossip/gossip.js';
 import { healthOptionsOf } from './health-evidence.js';
+import { openMachineChecks } from './machine-checks.js';
 import { moveOptionsOf } from './moves.js';
 import { fieldsOf, levelOf } from './observe/event-line.js';
 import { delayingOrderlyExits } from './orderly-exits.js';
@@ -91,6 +92,10 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const replication = openReplication(platform, componentsDirectory(config.dataDir), processDriver);
   const ownPasswords = new OwnPasswords({ components: () => components, passwordsOf: replication.passwordsOf });
   const fallBacks = new FallBacks({ clock, specification, driver: processDriver });
+  const machine = openMachineChecks(config, platform, {
+    examiner: drivers.examiner,
+    watch: () => specification.declaration.watch,
+  });
   const { engine, rollouts, ...core } = createAgentCore({
     runtime,
     driver: afterFallBack(delayingOrderlyExits(driver, clock), () => void fallBacks.record()),
@@ -110,6 +115,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
       agent: platform.guards?.report,
+      machine,
       inquiries: drivers.inquiries,
       firstLook: watched.firstLook,
       declaration: (): DeclarationReport | undefined => fleetRollouts?.report(),
@@ -159,6 +165,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
   await core.start({ afterGroupStop, stoppingFor: stopRequest?.by ?? ownRemoval(config)?.by });
   fallBacks.start(rollouts);
+  machine?.start();
   routes?.declare(components);
 
   const backup = new BackupDuty(
@@ -259,6 +266,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       routes?.close();
       fleetRollouts?.end();
       fallBacks.end();
+      machine?.end();
       const deregistered = core.stop();
       const driversEnded = drivers.end();
       platform.guards?.fencing.end();

@@ -70,6 +70,7 @@ export { whyFencingFails } from './guards/fencing-proof.js';
 export { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
+export { machineSettingsOf } from './machine-checks.js';
 export type { AgentPlatform } from './platform.js';
 export { addressesIn, askForNames, type Peer, peerAt } from './remote/run-on-host.js';
 export {

@@ -4,6 +4,7 @@ import type { ClusterSecret } from '@reknit/base';
 import type { ChannelSpec } from '@reknit/config';
 import type { Instruments } from '@reknit/diagnosis';
 import type { Engine } from '@reknit/engine';
+import type { MachineChecks, MachineChecksOptions } from '@reknit/examine';
 import type { PageChannel } from '@reknit/health';
 import type { Inherit } from '@reknit/launch';
 import type { NodePlatform } from '@reknit/members';
@@ -48,6 +49,8 @@ export interface AgentPlatform {
   readonly createFencingWatchdog: (options: FencingWatchdogOptions) => FencingWatchdog;
   /** Without it the fencing watchdog counts as proven. */
   readonly guards?: AgentGuards;
+  /** Without it nothing is known of the disks, the served certificates and kills for memory. */
+  readonly openMachineChecks?: (options: MachineChecksOptions) => MachineChecks;
   readonly openDatabases: (processes: () => ComponentDriver) => DatabaseDrivers;
   readonly launchBackup: Launch;
   readonly channelOf: (spec: ChannelSpec) => PageChannel;

@@ -1,6 +1,7 @@
 // Runs the agent on a real machine: takes the lock of its directory, and gives `createAgent` the platform of Node.js.
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { MachineChecks } from '@reknit/examine';
 import type { Problem } from '@reknit/health';
 import { createNodePlatform, provingPlatform } from '@reknit/members';
 import type { StoreClient } from '@reknit/model';
@@ -73,6 +74,7 @@ export async function runAgent(
         ...checkProcess(),
         ...keptForkProblems(runtime.disk, config.nodes),
       ]),
+      openMachineChecks: (options) => new MachineChecks(options),
       openDatabases: (processes) => new ReplicationDrivers(processes, openEncryption(config, runtime)),
       launchBackup: backupLauncher(config, runtime.clock),
       channelOf,

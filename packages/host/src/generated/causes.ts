@@ -41,7 +41,7 @@ export const ROOT_CAUSE = v.object({
 export const SUBJECT_NOTICE = v.object({
   ...v.object(CODED).entries,
   subject: v.string(),
-  kind: described(v.string(), "memory-growth, descriptor-growth, disk-filling, error-surge, output-stalled, regression, unreachable; a later version may add others"),
+  kind: described(v.string(), "memory-growth, descriptor-growth, error-surge, output-stalled, regression, unreachable; a later version may add others"),
   since: v.number(),
   isWeak: v.optional(described(v.literal(true), "No limit is in sight and no work waits, so a healthy program may look the same. `status` leaves it out of its text.")),
   summary: described(v.string(), "It completes \"web-1: \"."),

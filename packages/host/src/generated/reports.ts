@@ -358,6 +358,55 @@ export const CERTIFICATE_EVIDENCE = v.object({
   problem: v.optional(v.object({ ...PROBLEM.entries, ...v.object({ kind: text }).entries })),
 });
 
+export const DISK_CONSUMER = v.object({
+  path: v.string(),
+  amount: v.optional(time),
+  isGrowing: v.optional(v.boolean()),
+  holder: v.optional(v.string()),
+});
+
+export const DISK_REPORT = v.object({
+  name: text,
+  path: text,
+  mounts: list(text),
+  components: list(text),
+  holdsAgent: v.optional(v.boolean()),
+  trouble: text,
+  forMs: time,
+  unit: v.picklist(['bytes', 'inodes']),
+  free: time,
+  total: time,
+  leftMs: v.optional(time),
+  consumer: v.optional(DISK_CONSUMER),
+});
+
+export const SERVED_CERTIFICATE = v.object({
+  component: text,
+  name: text,
+  address: text,
+  endsAt: time,
+  leftMs: time,
+  lifeMs: time,
+  newerFile: v.optional(v.string()),
+  unit: v.optional(text),
+  isAbsent: v.optional(v.boolean()),
+  isTolerated: v.optional(v.boolean()),
+});
+
+export const MEMORY_KILLS = v.object({
+  component: text,
+  agoMs: list(time),
+  undated: v.optional(time),
+  limitBytes: v.optional(time),
+});
+
+export const MACHINE_REPORT = v.object({
+  disks: list(DISK_REPORT),
+  certificates: list(SERVED_CERTIFICATE),
+  kills: list(MEMORY_KILLS),
+  isPending: v.optional(v.boolean()),
+});
+
 export const BACKEND = v.object({
   id: text,
   subject: text,
@@ -415,6 +464,7 @@ export const HOST_REPORT = schemaOf<HostReport>()({
   replicas: v.optional(list(ROLE_REPORT)),
   backup: v.optional(BACKUP_EVIDENCE),
   certificates: v.optional(CERTIFICATE_EVIDENCE),
+  machine: v.optional(MACHINE_REPORT),
   maintenanceMs: v.optional(time),
   isStopping: v.optional(v.boolean()),
   upstreams: v.optional(UPSTREAMS_REPORT),

@@ -1,7 +1,7 @@
-// One look at the units and containers of this machine: which are broken now, and why. It changes nothing, and connects to no service.
+// One look at the units and containers of this machine: which are broken now, and why. It changes nothing, and connects only to ask for a certificate.
 
-import { judgeSubject, type SubjectFacts } from '@reknit/health';
-import { componentFor, isIgnoredService } from '@reknit/host/agent';
+import { conditionsOfMachine, type HealthCondition, judgeSubject, type SubjectFacts } from '@reknit/health';
+import { componentFor, isIgnoredService, machineSettingsOf } from '@reknit/host/agent';
 import type { Examination, RootCause } from '@reknit/model';
 import {
   createOwners,
@@ -14,8 +14,9 @@ import {
   type ServiceState,
 } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
-import { commandForOutput, examineOwned, factsOfLook, lookAtQueues } from '@reknit/services';
+import { checkMachine, commandForOutput, examineOwned, factsOfLook, lookAtQueues } from '@reknit/services';
 import { lacksOf, requireOwner } from './lacks.js';
+import { withExpiry } from './look-machine.js';
 import { type WatchSettings, watchSection } from './watch-settings.js';
 
 export interface LookedService extends FoundService {
@@ -34,9 +35,11 @@ export interface LookedService extends FoundService {
 }
 
 export interface Look {
-  /** True if no service is failing, down or unknown, and each owner that should answer does. */
+  /** True if no service is failing, down or unknown, each owner that should answer does, and `machine` is ok. */
   readonly isWell: boolean;
   readonly services: readonly LookedService[];
+  /** The served certificates, the disks in trouble, and the kills for memory. */
+  readonly machine: readonly HealthCondition[];
   readonly lacks: readonly Lack[];
   /** The entries of `watch.ignore`. What they name is left out. */
   readonly ignore?: readonly string[] | undefined;
@@ -119,6 +122,10 @@ export async function lookAtMachine(
       ? []
       : { service, state };
   });
+  const answered = discovery.services.flatMap((service, at) =>
+    states[at] instanceof Error ? [] : { service, state: states[at]! },
+  );
+  const report = await checkMachine(answered, { runtime, owners, settings: machineSettingsOf(watch) });
   const loops = await Promise.all(suspects.map(({ service, state }) => describeLoop(owners[service.kind], state)));
   const symptoms = new Map(
     suspects.flatMap(({ service }, at) => (loops[at] === undefined ? [] : [[service.component, loops[at]]])),
@@ -127,7 +134,7 @@ export async function lookAtMachine(
     suspects.map(({ service }) => componentFor(template, service)),
     { runtime, owners, symptoms, queues },
   );
-  const services = discovery.services.map((service, index): LookedService => {
+  const judged = discovery.services.map((service, index): LookedService => {
     const state = states[index]!;
     if (state instanceof Error) return { ...service, state: 'unknown', reason: state.message };
     const finding = findings.find(({ component }) => component === service.component);
@@ -147,5 +154,9 @@ export async function lookAtMachine(
       ...(isBroken(verdict) && details),
     };
   });
-  return { isWell: !services.some(isBroken) && !lacks.some(({ isFault }) => isFault), services, lacks, ignore };
+  const services = judged.map((service) => withExpiry(service, report));
+  const machine = conditionsOfMachine(report, Date.now());
+  const isWell =
+    !services.some(isBroken) && !lacks.some(({ isFault }) => isFault) && machine.every(({ state }) => state === 'ok');
+  return { isWell, services, machine, lacks, ignore };
 }

@@ -207,7 +207,7 @@ describe('an error that has ceased', () => {
 
   test('is not the error of a notice', () => {
     const gauge = { growths: [], limit: undefined };
-    const calm = { subject: 'web-1', memory: gauge, descriptors: gauge, disks: [], stalled: undefined };
+    const calm = { subject: 'web-1', memory: gauge, descriptors: gauge, stalled: undefined };
     const summariesAt = (at: number) => noticesOf({ ...calm, at, surges: errors.toReversed() }).map(({ summary }) => summary);
     expect([summariesAt(NOW), summariesAt(NOW + 20_000)]).toEqual([[expect.stringContaining('contains errors')], []]);
   });

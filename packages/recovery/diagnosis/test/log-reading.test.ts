@@ -139,7 +139,7 @@ describe('notices', () => {
   ])('memory after two hours of %s', (_, megabytes, isNoticed) => {
     const trend = new Trend();
     for (let at = 0; at <= 7_200_000; at += 5000) trend.add(megabytes(at / 60_000) * 2 ** 20, at);
-    const calm = { subject: 'web-1', at: 0, descriptors: { growths: [], limit: 1 }, disks: [], surges: [], stalled: undefined };
+    const calm = { subject: 'web-1', at: 0, descriptors: { growths: [], limit: 1 }, surges: [], stalled: undefined };
     expect(noticesOf({ ...calm, memory: { growths: trend.growths, limit: undefined } })).toHaveLength(Number(isNoticed));
   });
 

@@ -110,7 +110,7 @@ test.each([
 ])('with a limit of %i MB and waiting work %s, notices are weak: %s', (limit, hasWaitingWork, isWeak) => {
   const memory = { growths: [{ since: 0, spanMs: 300_000, from: 100e6, to: 300e6 }], limit: limit * 1e6 };
   const stalled = { line: 'job done', firstAt: 0, lastAt: 1, count: 9, reads: 9, pauseMsMax: 1 };
-  const calm = { subject: 'web-1', at: NOW, descriptors: { growths: [], limit: 1 }, disks: [], surges: [] };
+  const calm = { subject: 'web-1', at: NOW, descriptors: { growths: [], limit: 1 }, surges: [] };
   expect(noticesOf({ ...calm, memory, stalled, hasWaitingWork }).map((notice) => notice.isWeak)).toEqual([isWeak, isWeak]);
 });
 

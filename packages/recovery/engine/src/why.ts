@@ -98,8 +98,13 @@ export function whyOf(known: Known, subject?: string): Why {
   const blames = blamesOn(asked, known.conditions, instancesOf);
   const callers = blames.map(({ caller }) => caller);
   const callees = asked.flatMap((each) => troubledCallees(each, known.conditions));
+  const ofMachine = problemsAmong(known.conditions).filter(({ components }) =>
+    asked.some(({ kind, name }) => kind === 'component' && components?.includes(name)),
+  );
   const conditions = [
-    ...new Set([...named, ...broken, ...callers, ...callees].flatMap((condition) => causeChain(condition, known.conditions))),
+    ...new Set(
+      [...named, ...broken, ...callers, ...callees, ...ofMachine].flatMap((condition) => causeChain(condition, known.conditions)),
+    ),
   ];
   // The name of a component or of a condition stands for all that belongs to it.
   const isWhole = known.conditionId === undefined || known.conditionId === `component/${subject}`;

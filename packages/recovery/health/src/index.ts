@@ -17,6 +17,7 @@ export {
   type HostLoss,
   healthOf,
   type InstanceRole,
+  isOfMachine,
   noticesAmong,
   nounOf,
   problemsAmong,
@@ -48,6 +49,9 @@ export {
 } from './conditions/evidence.js';
 export { judgeSubject, type SubjectJudgement, stateOfPhase } from './conditions/judge.js';
 export { isCurrent, reportOfLayout } from './conditions/keyspaces.js';
+export { expiryAmong } from './conditions/machine/certificates.js';
+export { conditionsOfMachine } from './conditions/machine/machine.js';
+export { withKilledProcesses } from './conditions/machine/memory.js';
 export { type Outage, outagesAfterStop } from './conditions/outlook.js';
 export { weightOf } from './conditions/recurring-crashes.js';
 export { markOf } from './conditions/revisions.js';

@@ -118,6 +118,18 @@ export {
 } from './incident.js';
 export { INCIDENT_PREFIX, incidentId, incidentKey } from './incident-id.js';
 export { type KeptFiles, keepsHost, NO_FILES, sayKeptFiles, UNKNOWN_FILES } from './kept-files.js';
+export {
+  certificateWarningMs,
+  type DiskConsumer,
+  type DiskReport,
+  KILL_GAP_MS_MAX,
+  KILL_KEPT_MS,
+  KILL_LASTS_MS,
+  KILLS_MAX,
+  type MachineReport,
+  type MemoryKills,
+  type ServedCertificate,
+} from './machine-report.js';
 export type { MeasuredAnswer, MeasuredError, Measures } from './measures.js';
 export { compareProgress, decodeIncident, encodeIncident, further } from './merge-incidents.js';
 export type { OwnerReport, OwnerState } from './owner.js';

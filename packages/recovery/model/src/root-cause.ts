@@ -79,7 +79,6 @@ export interface HistorySample {
 export const NOTICE_KINDS = [
   'memory-growth',
   'descriptor-growth',
-  'disk-filling',
   'error-surge',
   'output-stalled',
   'regression',

@@ -17,7 +17,6 @@ export const CAUSES = {
   'fix.chain.there': 'for {instance}: {step}',
   'fix.chain.withheld': 'for the details, run  reknit why {subject}  on host {host}',
   'fix.notice.descriptors': 'look for files or connections that it does not close',
-  'fix.notice.disk': 'free space; to see what uses it, run  du -x {flag} -d 2 {mount}',
   'fix.notice.errors': 'read the errors with  reknit logs {subject}',
   'fix.notice.intended': 'if this is intended, set  rollout.compare  of {component} to false',
   'fix.notice.memory': 'take a heap profile while it still runs',
@@ -25,10 +24,7 @@ export const CAUSES = {
   'fix.notice.stalled': 'check whether it has work to do, and read  reknit logs {subject}',
 
   'notice.descriptor-growth': 'its open file descriptors grow steadily, as with a leak',
-  'notice.disk-filling': 'the disk of {mount} is filling up',
   'notice.error-surge': 'its error rate has risen: {error}',
-  'notice.few-bytes': 'the disk of {mount} is nearly full: few bytes are free',
-  'notice.few-inodes': 'the disk of {mount} is nearly full: few inodes are free',
   'notice.memory-growth': 'its memory grows steadily, as with a leak',
   'notice.new-error': 'it has logged {error} {count} times in {span}, against {before} before',
   'notice.more-exits': 'it has exited {count} times in {span}, against {before} before',

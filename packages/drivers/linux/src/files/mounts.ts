@@ -12,6 +12,8 @@ export interface Mount {
   readonly device?: string | undefined;
   readonly type?: string;
   readonly isReadOnly: boolean;
+  /** A service's own view may be read-only while others write to the file system. */
+  readonly readOnlyBy?: 'mount' | 'file system' | 'both' | undefined;
   readonly lane: Lane;
   /** In another process's table, that process's root directory. */
   readonly root?: string;
@@ -21,6 +23,7 @@ export interface Mount {
 }
 
 const NETWORKED = /^(?:nfs|cifs|smb|fuse|ceph|9p|lustre|afs|autofs|virtiofs)/;
+const READ_ONLY = /(?:^|,)(?:emergency_)?ro(?:,|$)/;
 const ROOT: Mount = { path: '/', isReadOnly: false, lane: LOCAL };
 
 export const isBelow = (path: string, directory: string): boolean => directory === '/' || `${path}/`.startsWith(`${directory}/`);
@@ -35,9 +38,18 @@ export function readMounts(pid?: number): readonly Mount[] {
       .split(' - ')
       .map((part) => part.split(' '));
     const path = point?.replace(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
-    const isReadOnly = `${options},${superOptions}`.split(',').some((option) => option === 'ro' || option === 'emergency_ro');
+    const [isOfMount, isOfAll] = [options, superOptions].map((list = '') => READ_ONLY.test(list));
+    const readOnlyBy = isOfAll ? (isOfMount ? 'both' : 'file system') : isOfMount ? 'mount' : undefined;
     if (path !== undefined)
-      mounts.set(path, { path, device, type, isReadOnly, lane: NETWORKED.test(type) ? REMOTE : LOCAL, ...seenFrom });
+      mounts.set(path, {
+        path,
+        device,
+        type,
+        isReadOnly: readOnlyBy !== undefined,
+        readOnlyBy,
+        lane: NETWORKED.test(type) ? REMOTE : LOCAL,
+        ...seenFrom,
+      });
   }
   return [...mounts.values()].sort((a, b) => b.path.length - a.path.length);
 }

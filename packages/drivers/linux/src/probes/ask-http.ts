@@ -2,7 +2,8 @@
 import { type Millis, unreachable } from '@reknit/base';
 import type { ProbeAnswer, ProbeSpec } from '@reknit/diagnosis';
 import { tryOn } from '../expressions/expression-host.js';
-import { type HttpAnswer, type HttpPage, httpAsk } from './http-request.js';
+import { noteProbedCertificate } from './certificates.js';
+import { type HttpAnswer, type HttpPage, type HttpQuestion, httpAsk } from './http-request.js';
 import { REFUSED, timedOut } from './no-answer.js';
 import { tlsOptions } from './tls.js';
 
@@ -17,7 +18,12 @@ const KEPT_CHARACTERS_MAX = 32_768;
 export async function askHttp(probe: HttpProbe, timeoutMs: Millis): Promise<ProbeAnswer> {
   const { url, method, headers } = probe;
   const tls = tlsOptions(url, probe.tls);
-  return judge(await httpAsk({ url, method, headers, tls, timeoutMs, bodyBytesMax: BODY_BYTES_MAX }), probe, timeoutMs);
+  const onHandshake: HttpQuestion['onHandshake'] = (socket) => noteProbedCertificate(url, probe.tls?.serverName, socket);
+  return judge(
+    await httpAsk({ url, method, headers, tls, timeoutMs, bodyBytesMax: BODY_BYTES_MAX, onHandshake }),
+    probe,
+    timeoutMs,
+  );
 }
 
 async function judge(answer: HttpAnswer, probe: HttpProbe, timeoutMs: Millis): Promise<ProbeAnswer> {

@@ -3,6 +3,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import net from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import type { Millis } from '@reknit/base';
 import { isAboutCertificate, type TlsOptions, tlsFailure } from './tls.js';
 
@@ -16,6 +17,7 @@ export interface HttpQuestion {
   readonly timeoutMs: Millis;
   /** Bytes beyond this limit are not read. */
   readonly bodyBytesMax: number;
+  readonly onHandshake?: (socket: TLSSocket) => void;
 }
 
 export interface HttpPage {
@@ -40,7 +42,16 @@ export type HttpAnswer =
 /** `agent: false` would build a pool of connections for each request. */
 const createConnection = ({ host, port }: http.ClientRequestArgs): net.Socket => net.connect(Number(port), host ?? undefined);
 
-export function httpAsk({ url, method = 'GET', headers, body, tls, timeoutMs, bodyBytesMax }: HttpQuestion): Promise<HttpAnswer> {
+export function httpAsk({
+  url,
+  method = 'GET',
+  headers,
+  body,
+  tls,
+  timeoutMs,
+  bodyBytesMax,
+  onHandshake,
+}: HttpQuestion): Promise<HttpAnswer> {
   return new Promise((resolve) => {
     let connected = false;
     let soFar: (() => HttpPage) | undefined;
@@ -58,7 +69,10 @@ export function httpAsk({ url, method = 'GET', headers, body, tls, timeoutMs, bo
       settle(soFar === undefined ? { kind: 'silent' } : { kind: 'silent', begun: soFar() });
     };
     const timer = setTimeout(onTime, timeoutMs);
-    request.on('socket', (socket) => void socket.once('connect', () => (connected = true)));
+    request.on('socket', (socket) => {
+      socket.once('connect', () => (connected = true));
+      if (onHandshake !== undefined) socket.once('secureConnect', () => onHandshake(socket as TLSSocket));
+    });
     request.on('error', (error) => settle(answerOf(error, connected)));
     request.on('response', (response) => {
       soFar = collect(response, bodyBytesMax, settle);

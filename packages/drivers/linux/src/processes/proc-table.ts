@@ -55,6 +55,12 @@ export function meansOtherFile(pid: number, path: string): boolean {
   return theirs !== undefined && (theirs.dev !== ours?.dev || theirs.ino !== ours.ino);
 }
 
+/** False also if this user may not look. */
+export function hasOwnNamespace(pid: number | undefined, kind: 'mnt' | 'net'): boolean {
+  const theirs = pid === undefined ? '' : readLink(`/proc/${pid}/ns/${kind}`);
+  return theirs !== '' && theirs !== readLink(`/proc/self/ns/${kind}`);
+}
+
 /** Returns an id that changes with each reboot. */
 export const machineBoot = (): string => readText('/proc/sys/kernel/random/boot_id').trim();
 

@@ -86,7 +86,21 @@ const BACKUP_FIGURES = v.object({
 
 export const CONDITION = objectOf<HealthCondition>()({
   id: text('`store`, `backup`, or the kind and the name, such as `host/a`'),
-  kind: oneOf(['host', 'component', 'member', 'store', 'keyspace', 'backup', 'certificates', 'revision', 'proxy', 'agent']),
+  kind: oneOf([
+    'host',
+    'component',
+    'member',
+    'store',
+    'keyspace',
+    'backup',
+    'certificates',
+    'revision',
+    'proxy',
+    'agent',
+    'disk',
+    'tls',
+    'memory',
+  ]),
   name: text(),
   state: oneOf(['ok', 'degraded', 'down', 'unknown'], '`unknown`: the evidence is missing or old'),
   reason: text(),
@@ -112,6 +126,9 @@ export const CONDITION = objectOf<HealthCondition>()({
     oneOf(['now', 'lately'], 'it has failed several times within ten minutes; `now` lasts for 30 s after each'),
   ),
   keepsCrashing: mark('an instance serves now, but crashes again and again'),
+  components: v.optional(texts('the components that use a disk, serve a certificate, or have lost a process for memory')),
+  endsAt: v.optional(number('when a disk will be full, or a certificate ends, in milliseconds since the epoch')),
+  breaks: v.optional(texts('the ids of the conditions whose cause names this disk, certificate or kill')),
   loss: v.optional(
     v.object({
       affected: texts('what ran on this lost host'),

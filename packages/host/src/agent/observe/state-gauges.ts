@@ -89,7 +89,7 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
   gauges(
     registry,
     'reknit_condition',
-    '1 for the current state of each host, component and member, and of the store, the backup and the certificates.',
+    '1 for the current state of each condition, such as that of a host, a component, the store, a certificate or a disk in trouble.',
     ['kind', 'name', 'state', 'expected'],
     () => conditions().map(({ kind, name, state, expected }) => [{ kind, name, state, expected: String(expected === true) }, 1]),
   );
@@ -101,6 +101,16 @@ export function addConditionGauges(registry: Registry, conditions: () => readonl
     () =>
       conditions().flatMap(({ name, rootCause }) =>
         rootCause === undefined ? [] : [[{ name, cause: rootCause.name, confidence: rootCause.confidence }, 1] as const],
+      ),
+  );
+  gauges(
+    registry,
+    'reknit_condition_end_timestamp_seconds',
+    'When a served certificate ends, or a disk that is filling up will be full.',
+    ['kind', 'name'],
+    () =>
+      conditions().flatMap(({ kind, name, endsAt }) =>
+        endsAt === undefined ? [] : [[{ kind, name }, endsAt / MS_PER_SECOND] as const],
       ),
   );
   gauges(registry, 'reknit_notice', '1 for each notice about an instance whose probes still pass.', ['subject', 'kind'], () =>

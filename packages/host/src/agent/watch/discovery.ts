@@ -1,6 +1,7 @@
 // Looks for the units and containers of the machine while the declaration has `watch`: a service that appears is added, and one that
 // no longer exists is removed. It runs in the agent, because a second Node.js process would take half as much memory again.
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
+import { discovers } from '@reknit/config';
 import { discover } from '@reknit/owners';
 import type { Runtime, Timer } from '@reknit/runtime';
 import type { ServiceSources } from '../platform.js';
@@ -53,7 +54,7 @@ export class Discovery {
 
   /** Returns the first look, if the watch begins now. */
   #followDeclaration(): Promise<void> | undefined {
-    if (this.#sources.specification.declaration.watch === undefined) return void this.#pause();
+    if (!discovers(this.#sources.specification.declaration.watch)) return void this.#pause();
     if (this.#unfollow !== undefined) return undefined;
     this.#unfollow = Object.values(this.#sources.owners()).map((owner) =>
       owner.followList(() => {

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson } from '@reknit/base';
-import { isIgnored, type WatchSettings } from '@reknit/config';
+import { discovers, isIgnored, type WatchSettings } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { FoundService } from '@reknit/owners';
 import { replaceNodeFile } from '@reknit/runtime/node';
@@ -64,7 +64,7 @@ export function foundComponents(
   { components = [], previous, watch, host }: Deployed,
   services: readonly FoundService[],
 ): readonly ProcessComponent[] {
-  if (watch === undefined) return [];
+  if (!discovers(watch)) return [];
   // A program of the previous revision may still be stopping, or come back.
   const programs = previous?.components.filter(({ policy }) => policy.isOwned !== true) ?? [];
   const declared = new Set([...components, ...programs].map(({ name }) => name));

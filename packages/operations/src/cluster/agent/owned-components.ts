@@ -1,5 +1,6 @@
 // What commands add for the units and containers of a deployment.
 
+import { discovers } from '@reknit/config';
 import type { AgentConfig } from '@reknit/host/agent';
 import { createOwners } from '@reknit/owners';
 import { componentCalled } from '@reknit/services';
@@ -23,7 +24,7 @@ export async function warnOfLacks(endpoints: string | undefined): Promise<void> 
   if (process.geteuid?.() === 0) return;
   const { components = [], watch } = configAt(endpoints);
   const owners = Object.values(createOwners()).filter(
-    ({ kind }) => watch !== undefined || components.some((each) => each[kind] !== undefined),
+    ({ kind }) => discovers(watch) || components.some((each) => each[kind] !== undefined),
   );
   for (const { text } of (await Promise.all(owners.map((owner) => owner.lacks()))).flat()) warnings.publish(`reknit: ${text}`);
   for (const owner of owners) owner.close();

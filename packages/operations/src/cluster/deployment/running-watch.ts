@@ -1,5 +1,7 @@
 // Finds a `reknit watch` that runs. It is about the whole machine, so it belongs to no folder.
+
 import { dirname, join } from 'node:path';
+import { discovers } from '@reknit/config';
 import { orElse } from '../../common/files.js';
 import { readAgentConfig } from '../layout/agent-config.js';
 import { agentStartedIn } from '../layout/left-running.js';
@@ -17,7 +19,7 @@ export const isWatch = (dataDir: string): boolean => orElse(() => readAgentConfi
 export const watchingDeployment = (): string | undefined =>
   readStarts()
     .map(({ dataDir }) => dataDir)
-    .find((each) => hasLivingAgent(each) && !isWatch(each) && orElse(() => readAgentConfig(each)?.watch, undefined));
+    .find((each) => hasLivingAgent(each) && !isWatch(each) && discovers(orElse(() => readAgentConfig(each)?.watch, undefined)));
 
 /** Returns the data directory of this user's watch. */
 export const runningWatch = (): string | undefined =>

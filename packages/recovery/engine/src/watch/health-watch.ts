@@ -1,7 +1,7 @@
 // Gathers this host's evidence, joins it with the reports of the other hosts, and has the conditions reviewed for pages every second.
 // It needs no quorum, and it repairs nothing.
 import type { Millis } from '@reknit/base';
-import type { HealthEvidence, HostReport } from '@reknit/health';
+import { type HealthEvidence, type HostReport, isOfMachine, withKilledProcesses } from '@reknit/health';
 import { EVERYTHING } from '@reknit/model';
 import { sleep, type Timer } from '@reknit/runtime';
 import type { Executor } from '../executor.js';
@@ -63,7 +63,8 @@ export class HealthWatch {
     const evidence = this.evidence();
     const conditions = this.#options.pages.review(evidence);
     this.#changes.review(evidence, conditions);
-    const isWell = conditions.every(({ state }) => state === 'ok');
+    // A warning about the machine may last for weeks, and its page is in no hurry.
+    const isWell = conditions.every((each) => each.state === 'ok' || isOfMachine(each));
     const { runtime, settings } = this.#options.host;
     const calmMs = Math.max(this.#onlyWatches ? WATCHING_EVERY_MS : REVIEW_EVERY_MS, settings.probeEveryMs);
     // A watch may show a broken service for weeks, so it keeps its slow pace then too.
@@ -88,7 +89,8 @@ export class HealthWatch {
 
   /** Reads from the store once more, so that an answer to an operator is as fresh as it can be. Never rejects. */
   async refresh(): Promise<void> {
-    await Promise.race([this.#probe.readNow(), sleep(this.#options.host.runtime.clock, REFRESH_WITHIN_MS)]);
+    const fresh = Promise.all([this.#probe.readNow(), this.#options.machine?.refresh()]);
+    await Promise.race([fresh, sleep(this.#options.host.runtime.clock, REFRESH_WITHIN_MS)]);
   }
 
   async doMembersServe(): Promise<boolean> {
@@ -118,6 +120,16 @@ export class HealthWatch {
     const isWatched = (subject: string): boolean =>
       host.policy(subject).isOwned === true && host.policy(subject).mode === 'observe';
     return fleet === undefined && host.supervisors.size > 0 && [...host.supervisors.keys()].every(isWatched);
+  }
+
+  #machineReport(): HostReport['machine'] {
+    const { host, machine } = this.#options;
+    const report = machine?.report();
+    const componentOf = (subject: string): string | undefined =>
+      host.supervisors.has(subject) && host.role(subject).condition === 'component' ? host.policy(subject).group : undefined;
+    return (
+      report && { ...report, kills: withKilledProcesses(report.kills, host.incidents(), { now: host.stamp(), componentOf }) }
+    );
   }
 
   #gather(): HostReport {
@@ -151,6 +163,7 @@ export class HealthWatch {
       agent: this.#options.agent?.(),
       backup: backup?.(),
       certificates: certificates?.(),
+      machine: this.#machineReport(),
       maintenanceMs: maintenanceLeft(host, [EVERYTHING]),
       isStopping: isStopping ? true : undefined,
       upstreams: host.upstreams?.report(),

@@ -10,7 +10,7 @@ import type {
   FallBackReport,
   StoreReport,
 } from '@reknit/health';
-import type { ShardedStore } from '@reknit/model';
+import type { MachineReport, ShardedStore } from '@reknit/model';
 import type { ComparisonRecords } from './comparison-records.js';
 
 export interface ShardOptions {
@@ -32,7 +32,15 @@ export interface FirstLook {
   end(): void;
 }
 
+/** The disks, the served certificates and the kills for memory of this host. */
+export interface MachineSource {
+  report(): MachineReport;
+  /** Measures again what is in trouble. Never rejects. */
+  refresh(): Promise<void>;
+}
+
 export interface HealthOptions {
+  readonly machine?: MachineSource | undefined;
   readonly firstLook?: FirstLook | undefined;
   /** This is absent if the agent is the only one. */
   readonly fleet?: FleetLink | undefined;

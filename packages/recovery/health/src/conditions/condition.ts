@@ -1,10 +1,28 @@
 // The result of the model of health: one condition for each host, component, member and sharded keyspace, for the store, the backup
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
+import { ownValue } from '@reknit/base';
 import { type Coded, codeAndValues, type Said, say, textOf, type Wording } from '@reknit/base/codes';
 import type { BaseFact, RootCause, SubjectNotice } from '@reknit/model';
 
 export type ConditionKind =
-  'host' | 'component' | 'member' | 'store' | 'keyspace' | 'backup' | 'certificates' | 'revision' | 'proxy' | 'agent';
+  | 'host'
+  | 'component'
+  | 'member'
+  | 'store'
+  | 'keyspace'
+  | 'backup'
+  | 'certificates'
+  | 'revision'
+  | 'proxy'
+  | 'agent'
+  | MachineKind;
+
+/** A disk, a certificate that a service serves, and the memory of a component. */
+const MACHINE_KINDS = ['disk', 'tls', 'memory'] as const;
+export type MachineKind = (typeof MACHINE_KINDS)[number];
+
+export const isOfMachine = ({ kind }: { readonly kind: string }): boolean => MACHINE_KINDS.some((each) => each === kind);
+export const isIdOfMachine = (id: string = ''): boolean => isOfMachine({ kind: id.split('/')[0]! });
 
 /** `unknown` means that the evidence is missing or old. */
 export type ConditionState = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -50,6 +68,12 @@ export interface HealthCondition extends Coded {
   readonly closedLinks?: readonly string[];
   /** A database or a host has failed several times within ten minutes. `now` means that the last time was in the last half minute. */
   readonly unsteady?: 'now' | 'lately';
+  /** The components that use a disk, serve a certificate, or have lost a process for memory. */
+  readonly components?: readonly string[];
+  /** The wall-clock time at which a disk will be full, or a certificate ends. */
+  readonly endsAt?: number;
+  /** The ids of the conditions whose cause names this disk, certificate or kill. Their page speaks for it. */
+  readonly breaks?: readonly string[];
   /** Only a lost host has it. */
   readonly loss?: HostLoss;
   /** Only a database has these. */
@@ -138,8 +162,11 @@ export const BACKUP_ID = 'backup';
 
 export const databaseBackupId = (component: string): string => `${BACKUP_ID}/${component}`;
 
-export const conditionId = (kind: ConditionKind, name: string): string =>
-  kind === 'store' || kind === 'backup' ? kind : `${kind}/${name}`;
+/** Ids are typed in commands, and the name of a mount or a certificate may have any character. */
+export function conditionId(kind: ConditionKind, name: string): string {
+  if (kind === 'store' || kind === 'backup') return kind;
+  return `${kind}/${isOfMachine({ kind }) ? name.replace(/[^\p{L}\p{N}./:@-]/gu, '_') : name}`;
+}
 
 /** The parts of a condition that a rule decides. Those that are undefined or false are left out. */
 export interface Judgement {
@@ -215,10 +242,12 @@ export function causeChain(condition: HealthCondition, all: readonly HealthCondi
   }
 }
 
-/** Returns the conditions that are not `ok`: outages first, then causes before their effects. */
+/** Returns the conditions that are not `ok`: outages first, then causes before their effects, then the warnings of the machines. */
 export function problemsAmong(all: readonly HealthCondition[]): readonly HealthCondition[] {
   const rank = (condition: HealthCondition): number =>
-    (condition.expected ? 1000 : 0) + (condition.outage ? 0 : 100) + causeChain(condition, all).length;
+    (condition.expected ? 1000 : 0) +
+    (condition.outage ? 0 : isOfMachine(condition) ? 200 : 100) +
+    causeChain(condition, all).length;
   return all.filter(({ state }) => state !== 'ok').sort((left, right) => rank(left) - rank(right));
 }
 
@@ -237,9 +266,25 @@ function sayNoun({ kind, name }: Pick<HealthCondition, 'kind' | 'name'>): Wordin
 
 export const nounOf = (condition: Pick<HealthCondition, 'kind' | 'name'>): string => textOf(sayNoun(condition));
 
+/** A disk is not down, but full. */
+const STATES_BY_CODE: Readonly<Record<string, Said>> = {
+  'disk.filling': say('term.disk-filling'),
+  'disk.slowed': say('term.disk-filling'),
+  'disk.full': say('term.disk-full'),
+  'disk.low': say('term.disk-low'),
+  'disk.no-inodes': say('term.disk-no-inodes'),
+  'disk.read-only': say('term.disk-read-only'),
+  'memory.killed': say('term.memory-short'),
+  'memory.killed-often': say('term.memory-short'),
+  'tls.expired': say('term.tls-expired'),
+  'tls.expiring': say('term.tls-expiring'),
+};
+
 /** For example `host b is down`. */
 export function sayState(condition: HealthCondition): Said {
   const [noun, { state }] = [sayNoun(condition), condition];
+  const ofCode = ownValue(STATES_BY_CODE, condition.code ?? '');
+  if (ofCode !== undefined) return say('term.state', { noun, state: ofCode });
   if (condition.isStopped === true) return say('term.state', { noun, state: say('term.stopped') });
   return state === 'unknown' ? say('term.state-unknown', { noun }) : say('term.state', { noun, state: say(`term.${state}`) });
 }

@@ -10,6 +10,7 @@ import { fallBackConditions } from './fall-backs.js';
 import { withHostLosses } from './host-loss.js';
 import { agentConditions, certificateConditions, hostCondition } from './hosts.js';
 import { keyspaceConditions } from './keyspaces.js';
+import { withMachines } from './machine/machine.js';
 import { proxyConditions } from './proxies.js';
 import { revisionConditions } from './revisions.js';
 import { withRootCauses } from './root-causes.js';
@@ -36,7 +37,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
     ...revisionConditions(evidence),
     ...fallBackConditions(evidence),
   ];
-  return withHostLosses({ conditions: withUnsteadiness(conditions, evidence), subjects, evidence });
+  return withHostLosses({ conditions: withMachines(withUnsteadiness(conditions, evidence), evidence), subjects, evidence });
 }
 
 /** Keeps what concerns the local host alone: its own subjects, the store with all members, and the backup if it runs there. */

@@ -4,7 +4,18 @@
 import type { Millis } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
 import type { RoleReport } from '@reknit/failover';
-import type { Ask, BaseFact, Complaint, Dropouts, KeptFiles, Name, OpenSet, RootCause, SubjectNotice } from '@reknit/model';
+import type {
+  Ask,
+  BaseFact,
+  Complaint,
+  Dropouts,
+  KeptFiles,
+  MachineReport,
+  Name,
+  OpenSet,
+  RootCause,
+  SubjectNotice,
+} from '@reknit/model';
 import { FRESH_MS } from '@reknit/model';
 import type { UpstreamsReport } from './upstreams-report.js';
 
@@ -220,6 +231,8 @@ export interface HostReport {
   readonly replicas?: readonly RoleReport[] | undefined;
   readonly backup?: BackupEvidence | undefined;
   readonly certificates?: CertificateEvidence | undefined;
+  /** This is absent in the reports of 0.7.0. */
+  readonly machine?: MachineReport | undefined;
   /** The time that is left of a maintenance of the whole host. */
   readonly maintenanceMs?: Millis | undefined;
   /** Everything on this host is being stopped in order. */

@@ -4,11 +4,12 @@ import { isSpecific, templateOf } from '@reknit/diagnosis';
 import type { BaseFact, HumanPage as Page, RootCause } from '@reknit/model';
 import { type Incident, isAboutCondition, isFinal } from '@reknit/model';
 import { type Account, accountAlong, accountOf, isRefuted } from '../account.js';
-import { causeChain, type HealthCondition } from '../conditions/condition.js';
+import { causeChain, type HealthCondition, isOfMachine } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
 import { failsWith } from '../conditions/joint-outages.js';
 import { audienceOfConditions, isMeantFor, rootsOf, untoldUnder, withAudience } from './audience.js';
 import type { Doubt } from './contract.js';
+import { turnOfReminder } from './machine-pages.js';
 import { isLasting } from './paging.js';
 import type { Draft, Review } from './review.js';
 import { CEASED_MS, quotedErrors } from './wording/facts.js';
@@ -36,6 +37,7 @@ export function correctPages(review: Review, own: readonly Alarm[]): void {
   const doubts = new Map<string, Doubt>();
   for (const open of openPagesOf(review)) doubts.set(open.page.key, correctAccount(review, open));
   review.memory.doubts = doubts;
+  for (const open of openPagesOf(review)) remind(review, open);
   review.memory.keptTold = new Map(openPagesOf(review).map((open) => [open.page.incident, tellKeptCopies(review, open)]));
   for (const open of openPagesOf(review)) {
     const alarm = own.find(({ incident }) => incident === open.page.incident);
@@ -191,6 +193,13 @@ function tellKeptCopies(review: Review, open: OpenPage): readonly string[] {
   if (lead.state !== 'degraded' || page.outage || kept.every((each) => told.includes(each))) return told;
   follow(review, open, { turn: `kept-${kept.join()}`, next: lead.next ?? page.next });
   return [...told, ...kept];
+}
+
+/** A warning may be weeks old when its time runs out. */
+function remind(review: Review, open: OpenPage): void {
+  const { page, incident, lead } = open;
+  const turn = isOfMachine(lead) ? turnOfReminder(lead, { pagedAt: page.at, wall: review.input.wall }) : undefined;
+  if (turn !== undefined && incident.acknowledged === undefined) follow(review, open, { turn });
 }
 
 /** What an open page covers gets no page of its own, so the channels that have asked only for that must hear of this page. */

@@ -7,7 +7,7 @@ import { isAlive, isSpecific } from '@reknit/diagnosis';
 import type { HumanPage as Page } from '@reknit/model';
 import { BACKUP_SUBJECT, type Incident, isAboutCondition, isClosed, isFinal } from '@reknit/model';
 import { hasTriedRestart, isOutside } from '@reknit/repair';
-import { BACKUP_ID, type HealthCondition } from '../conditions/condition.js';
+import { BACKUP_ID, type HealthCondition, isIdOfMachine } from '../conditions/condition.js';
 import { type Alarm, isReporting, type SubjectReport } from '../conditions/evidence.js';
 import { isServing, stateIn } from '../conditions/subject-state.js';
 import { scopeFields } from './own-alarms.js';
@@ -71,7 +71,9 @@ function isStillFailing(review: Review, page: Page): boolean {
 
 export function noteCleared({ before, memory, input, otherHosts }: Review, alarms: readonly Alarm[]): void {
   const isComplete = otherHosts.every(isReporting);
-  const cleared = alarms.filter((alarm) => isCleared(alarm, input.conditions, isComplete));
+  const isPending = input.hosts.some(({ report }) => report?.machine?.isPending);
+  const mayBeUnseen = ({ conditions: [id = ''] }: Alarm): boolean => isPending && isIdOfMachine(id);
+  const cleared = alarms.filter((alarm) => isCleared(alarm, input.conditions, isComplete && !mayBeUnseen(alarm)));
   memory.clearedSince = new Map(cleared.map(({ incident }) => [incident, before.clearedSince.get(incident) ?? input.now]));
   memory.settledAt = new Map(
     alarms.flatMap(({ incident }) => {

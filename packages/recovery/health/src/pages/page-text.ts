@@ -13,7 +13,7 @@ import { type Coded, codeAndValues, means } from '@reknit/base/codes';
 import { messageIn } from '@reknit/diagnosis';
 import type { RootCause } from '@reknit/model';
 import { describeAge, describeChoice, isAboutCondition, namesIn } from '@reknit/model';
-import { type ConditionKind, describeState, nounOf, reasonIn } from '../conditions/condition.js';
+import { type ConditionKind, describeState, isIdOfMachine, isOfMachine, nounOf, reasonIn } from '../conditions/condition.js';
 import { BEHIND_PROXY, type Clause, clausesOf, named, shortTextOf, withRole } from './wording/clauses.js';
 import { describeError, describeOtherFacts, describeProbe, quotedErrors, restsOnCeasedError } from './wording/facts.js';
 import { type HeadlineParts, headlineOf, nameOfChange } from './wording/headline.js';
@@ -90,7 +90,7 @@ function wordProblem(story: Story): string {
 
 /** A page without its condition has only the id. */
 function nounIn({ lead, subject }: PageContent): string {
-  const [kind, name] = subject.split('/');
+  const [kind, name] = subject.split(/\/(.*)/);
   if (lead !== undefined) return nounOf(lead);
   if (subject === 'store' || subject === 'backup') return nounOf({ kind: subject, name: subject });
   return name === undefined || kind === 'copy' ? (name ?? subject) : nounOf({ kind: kind as ConditionKind, name });
@@ -191,6 +191,7 @@ function sinceOf({ at, since, lead, origin, effects = [], clauses, kind }: Story
   const alike = [...Map.groupBy(others, ({ state }) => state)].map(([state, all]) => {
     const nouns = all.map(nounOf);
     const listed = nouns.length > 4 ? `${nouns.slice(0, 3).join(', ')} and ${nouns.length - 3} more` : nouns.join(', ');
+    if (lead !== undefined && isOfMachine(lead)) return `the same holds for ${listed}`;
     return `${listed} ${nouns.length === 1 ? 'is' : 'are'} ${state === 'unknown' ? 'in an unknown state' : state}${state === lead?.state ? ' too' : ''}`;
   });
   const count = lead?.state === 'degraded' && origin?.kind !== 'component' ? withRole(clauses, 'count')[0]?.text : undefined;
@@ -253,7 +254,8 @@ function wordEnd(content: PageContent): string {
     effects,
   });
   const remains = [...withRole(story.clauses, 'count'), ...withRole(story.clauses, 'finding')];
-  const state = isUndeclared ? 'is no longer declared' : `${recovery}${rest === undefined ? '' : `, but is ${rest.state}`}`;
+  const gone = isIdOfMachine(subject) ? 'no longer needs attention' : 'is no longer declared';
+  const state = isUndeclared ? gone : `${recovery}${rest === undefined ? '' : `, but is ${rest.state}`}`;
   return laidOut(`resolved: ${noun} ${state}`, [
     ['ended', `${timeOf(at)}${since === undefined ? '' : `, after ${describeAge(at - since)}`}`],
     ['status', fitting(remains.map(named), QUOTE_MAX)],

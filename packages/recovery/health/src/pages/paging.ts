@@ -1,15 +1,23 @@
 // Decides which conditions deserve a page, and when. The aim is one open page for each cause: a page names the conditions that it speaks
 // for, and covers whatever they cause. Pure.
 import type { Millis } from '@reknit/base';
-import { type ConditionKind, causeChain, type HealthCondition, problemsAmong } from '../conditions/condition.js';
+import {
+  type ConditionKind,
+  causeChain,
+  type HealthCondition,
+  isOfMachine,
+  type MachineKind,
+  problemsAmong,
+} from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
 import { failsWith } from '../conditions/joint-outages.js';
+import { brokenBy, graceOfMachine } from './machine-pages.js';
 
 /** Finding an outage takes up to 7 s, and its page is promised within 20 s. Most restarts are over sooner. */
 const OUTAGE_GRACE_MS: Millis = 10_000;
 
 /** How long any other condition must last. Repairs, reboots and moves get the time that they usually need. */
-const GRACE_MS: Readonly<Record<ConditionKind, Millis>> = {
+const GRACE_MS: Readonly<Record<Exclude<ConditionKind, MachineKind>, Millis>> = {
   host: 60_000,
   certificates: 60_000,
   proxy: 60_000,
@@ -46,6 +54,7 @@ export type Episodes = ReadonlyMap<string, Episode>;
 /** Clients fail now, so the page does not wait for the usual grace period. */
 export const isUrgent = ({ outage, refusesWrites, failsClients }: HealthCondition): boolean =>
   (outage ?? refusesWrites ?? failsClients) === true;
+const isPressing = (condition: HealthCondition): boolean => isUrgent(condition) || condition.keepsCrashing === true;
 /** A path still looks closed for a moment after an outage, so it does not continue that episode. */
 const outageKey = ({ id, failsClients, refusesWrites }: HealthCondition): string =>
   `${id} ${failsClients && !refusesWrites ? 'clients' : 'outage'}`;
@@ -92,6 +101,10 @@ export function covers(alarm: Alarm, condition: HealthCondition, all: readonly H
   const [, ...causes] = causeChain(condition, all);
   if (alarm.conditions[0] === condition.id) return true;
   if (condition.kind !== 'component' && alarm.conditions.includes(condition.id)) return true;
+  if (brokenBy(condition, all).some((each) => alarm.conditions.includes(each.id) || covers(alarm, each, all))) return true;
+  // The warning about a disk has told why a service is degraded, as long as its clients are served.
+  if (!isPressing(condition) && all.some(({ id, breaks }) => id === alarm.conditions[0] && breaks?.includes(condition.id)))
+    return true;
   // A dependency that still serves is covered while it explains what the page is about.
   const isBlamed = all.some(
     ({ id, causedBy, rootCause }) => causedBy === condition.id && rootCause && alarm.conditions.includes(id),
@@ -130,7 +143,7 @@ function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly Heal
 export function duePages(episodes: Episodes, situation: Situation): readonly (readonly HealthCondition[])[] {
   const { now, conditions, alarms } = situation;
   const open = problemsAmong(conditions)
-    .filter(isPageable)
+    .filter((condition) => isPageable(condition) && !isLeftToOutage(condition, episodes, conditions))
     .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
   const isDue = (condition: HealthCondition): boolean =>
     hasLasted(episodes.get(lastingKey(condition)), graceOf(condition), now) ||
@@ -150,6 +163,12 @@ export function duePages(episodes: Episodes, situation: Situation): readonly (re
   });
 }
 
+/** The page of what it has broken is on its way. A kill is an event, so it needs no page once one has told of it. */
+function isLeftToOutage(condition: HealthCondition, episodes: Episodes, all: readonly HealthCondition[]): boolean {
+  if (condition.kind === 'memory' && Number.isFinite(episodes.get(condition.id)?.coveredAt)) return true;
+  return brokenBy(condition, all).some((each) => isPageable(each) && isPressing(each));
+}
+
 /** The other hosts page for this one if it keeps dropping out. That speaks for what it sees whenever it is cut off again. */
 function isLeftToOthers(condition: HealthCondition, episodes: Episodes, situation: Situation): boolean {
   const { now, conditions, alarms, leftToOthers: own } = situation;
@@ -161,7 +180,9 @@ function isLeftToOthers(condition: HealthCondition, episodes: Episodes, situatio
   return isCutOff && isPaged && now - since < RELAPSE_MS_MAX && causeOf(condition, conditions) === 'host';
 }
 
-function graceOf({ kind, name, backup, keepsCrashing, roles }: HealthCondition): Millis {
+function graceOf(condition: HealthCondition): Millis {
+  const { kind, name, backup, keepsCrashing, roles } = condition;
+  if (kind === 'disk' || kind === 'tls' || kind === 'memory') return graceOfMachine(condition);
   // Each write that the primary takes meanwhile makes the choice between the copies dearer.
   if (roles?.some(({ isKept }) => isKept)) return OUTAGE_GRACE_MS;
   if (keepsCrashing) return 0;
@@ -185,6 +206,7 @@ function outsideServiceOf({ rootCause }: HealthCondition): string | undefined {
 function causeOf(condition: HealthCondition, all: readonly HealthCondition[]): string {
   const root = causeChain(condition, all).at(-1) ?? condition;
   if (['host', 'certificates', 'proxy', 'agent'].includes(root.kind)) return root.kind;
+  if (isOfMachine(root)) return `${root.kind} ${root.code}`;
   if (root.closedLinks !== undefined) return root.closedLinks.join();
   // The cause in a dependency that passes its probes is known only to its callers.
   const found = root.rootCause ?? all.find(({ causedBy, rootCause }) => causedBy === root.id && rootCause?.chain)?.rootCause;

@@ -2,7 +2,7 @@
 import { codeAndValues, joined, type Said, say } from '@reknit/base/codes';
 import { describeChain, sayRootCause } from '@reknit/model';
 import { accountAlong } from '../account.js';
-import { causeChain, describeHostLoss, type HealthCondition, nounOf, sayState } from '../conditions/condition.js';
+import { causeChain, describeHostLoss, type HealthCondition, isIdOfMachine, nounOf, sayState } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
 
 export function sayProblem(lead: HealthCondition, effects: readonly HealthCondition[], all: readonly HealthCondition[]): Said {
@@ -24,6 +24,7 @@ export function sayProblem(lead: HealthCondition, effects: readonly HealthCondit
 
 export function describeEnd({ conditions: ids, isOutage }: Alarm, all: readonly HealthCondition[]): string {
   const lead = all.find(({ id }) => id === ids[0]);
+  if (lead === undefined && isIdOfMachine(ids[0])) return `resolved: ${ids[0]} no longer needs attention`;
   if (lead === undefined) return `resolved: ${ids[0]} is no longer declared`;
   if (lead.code === 'component.unprobed') return `resolved: ${nounOf(lead)} is ${lead.reason}`;
   if (!isOutage && lead.code !== 'component.serving') return `resolved: ${nounOf(lead)} is healthy again`;

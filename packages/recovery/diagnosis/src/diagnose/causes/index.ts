@@ -38,6 +38,7 @@ export { CROWD_MIN, QUEUE_MIN } from './catalogue/host.js';
 export { certificateExpired, isSlowerThanUsual, stillHolds } from './catalogue/network.js';
 export { isFull, lacksInodes, staleLockFile } from './catalogue/storage.js';
 export { CURRENT_MS, describeSpan, isNearLimit, isSilent, says } from './cause-entry.js';
+export { DiskHistory, type DiskUnit } from './disk-history.js';
 export type * from './facts.js';
 export { CAUSES, findRootCause, presentable, presentableLine, withEarlierFacts } from './find-root-cause.js';
 export { readableBody } from './log/bodies.js';

@@ -1,6 +1,6 @@
 // Derives the notices of a subject from its trends and its log.
 
-import { type Millis, shellWord } from '@reknit/base';
+import type { Millis } from '@reknit/base';
 import { joined, type Said, say } from '@reknit/base/codes';
 import type { SubjectNotice } from '@reknit/model';
 import { formatBytes } from '@reknit/model';
@@ -21,11 +21,6 @@ export interface NoticeFacts {
   readonly at: number;
   readonly memory: Gauge;
   readonly descriptors: Gauge;
-  readonly disks: readonly (Gauge & {
-    readonly mount: string;
-    readonly unit: 'bytes' | 'inodes';
-    readonly fullSince?: number | undefined;
-  })[];
   readonly surges: readonly LoggedError[];
   readonly stalled: Rhythm | undefined;
   /** Data or connections have reached it, and it does not take them. */
@@ -79,21 +74,6 @@ function growthNotice(
   );
 }
 
-function diskNotice(disk: NoticeFacts['disks'][number]): Notice | undefined {
-  const { mount, unit, fullSince } = disk;
-  const nextStep = say('fix.notice.disk', { flag: unit === 'bytes' ? '-h' : '--inodes', mount: shellWord(mount) });
-  if (fullSince !== undefined)
-    return {
-      kind: 'disk-filling',
-      since: fullSince,
-      summary: say(unit === 'bytes' ? 'notice.few-bytes' : 'notice.few-inodes', { mount }),
-      evidence: [],
-      nextStep,
-    };
-  const growth = describeGrowth(disk, Number.POSITIVE_INFINITY, unit === 'bytes' ? formatBytes : (count) => `${count} inodes`);
-  return growthNotice(growth, { kind: 'disk-filling', summary: say('notice.disk-filling', { mount }), nextStep });
-}
-
 /** The destinations that a proxy cannot connect to. */
 export interface ProxyFacts {
   readonly closed: readonly {
@@ -124,7 +104,7 @@ export function noticesOfPaths(subject: string, { closed }: ProxyFacts): readonl
 
 /** Returns at most one notice of each kind. */
 export function noticesOf(facts: NoticeFacts): readonly SubjectNotice[] {
-  const { subject, at, memory, descriptors, disks, stalled, hasWaitingWork } = facts;
+  const { subject, at, memory, descriptors, stalled, hasWaitingWork } = facts;
   // The history remembers a surge for longer, so that it is still new when it comes back.
   const surges = facts.surges.filter(({ lastAt }) => at - lastAt <= CURRENT_MS);
   const surge = surges.find(({ severity }) => severity === 'trace') ?? surges[0];
@@ -141,7 +121,6 @@ export function noticesOf(facts: NoticeFacts): readonly SubjectNotice[] {
       summary: say('notice.descriptor-growth'),
       nextStep: say('fix.notice.descriptors'),
     }),
-    disks.flatMap((disk) => diskNotice(disk) ?? [])[0],
     surge && {
       kind: 'error-surge',
       // A request that fails is work that is left undone.

@@ -13,13 +13,19 @@ export interface Growth {
 }
 
 export class Trend {
-  readonly #scales: readonly { readonly at: number; value: number }[][] = PERIODS_MS.map(() => []);
+  readonly #periodsMs: readonly Millis[];
+  readonly #scales: readonly { readonly at: number; value: number }[][];
+
+  constructor(periodsMs: readonly Millis[] = PERIODS_MS) {
+    this.#periodsMs = periodsMs;
+    this.#scales = periodsMs.map(() => []);
+  }
 
   add(value: number, at: number): void {
     for (const [scale, points] of this.#scales.entries()) {
       const last = points.at(-1);
       // A timer may come a little early.
-      if (last !== undefined && at - last.at < PERIODS_MS[scale]! - 500) last.value = Math.min(last.value, value);
+      if (last !== undefined && at - last.at < this.#periodsMs[scale]! - 500) last.value = Math.min(last.value, value);
       else if (points.push({ at, value }) > POINTS) points.shift();
     }
   }

@@ -5,7 +5,7 @@ import { isSpecific } from '@reknit/diagnosis';
 import { describeChoice, isFailover } from '@reknit/model';
 import { isInError } from '../../account-rows.js';
 import { onlyLooks } from '../../brief.js';
-import type { HealthCondition } from '../../conditions/condition.js';
+import { type HealthCondition, isOfMachine } from '../../conditions/condition.js';
 import { clausesOf, withRole } from './clauses.js';
 import { quotedErrors } from './facts.js';
 import { holdOf, typedAt } from './holds.js';
@@ -42,6 +42,7 @@ function stepsOf(story: Story): readonly (string | undefined)[] {
     needsStart && first !== undefined ? `${first} ; then run  ${next}` : undefined;
   return [
     decision?.text,
+    stepOfMachine(story),
     startOfStopped(story),
     endOfHold(story, ofCause),
     offeredRestart(story),
@@ -66,6 +67,12 @@ function blamedIn({ rootCause, conditions = [] }: Story): HealthCondition | unde
 }
 
 const runOf = ({ next, nextOn }: HealthCondition): string => `run  ${next}${nextOn === undefined ? '' : `  on ${nextOn}`}`;
+
+function stepOfMachine({ lead, clauses }: Story): string | undefined {
+  const [step] = withRole(clauses, 'step');
+  if (lead === undefined || !isOfMachine(lead) || step === undefined) return undefined;
+  return lead.next === null ? step.text : `${step.text}; ${runOf(lead)}`;
+}
 
 function startOfStopped(story: Story): string | undefined {
   const blamed = blamedIn(story);

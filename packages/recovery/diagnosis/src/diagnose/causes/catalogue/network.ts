@@ -88,6 +88,7 @@ export const certificateExpired: CauseEntry = {
     'cause.certificate-expired': 'the TLS certificate of {service} has expired',
     'cause.certificate-expired.early': 'the TLS certificate of {service} is not valid yet',
     'cause.certificate-expired.own': 'its own TLS certificate has expired',
+    'cause.certificate-expired.served': 'its TLS certificate for {name} has expired',
     'fix.certificate-expired': "renew the certificate, and check this host's clock",
   },
 };

@@ -19,17 +19,17 @@ import {
   says,
   system,
 } from '../cause-entry.js';
+import { hasRunOut } from '../disk-history.js';
 import type { CauseFacts, DiskFacts, LoggedError, PathFacts } from '../facts.js';
 import { pathsIn } from '../log/mentions.js';
 import { isBug, PARSING } from './deployment.js';
 import { pressureOn } from './host.js';
 
-/** File systems refuse writes a little before the last block is used. */
 export const isFull = ({ bytes, state }: DiskFacts): boolean =>
-  state === 'writable' && bytes !== undefined && bytes.limit - bytes.used <= Math.min(bytes.limit / 50, 16 * 2 ** 20);
+  state === 'writable' && bytes !== undefined && hasRunOut('bytes', bytes);
 
 export const lacksInodes = ({ inodes, state }: DiskFacts): boolean =>
-  state === 'writable' && inodes !== undefined && inodes.limit - inodes.used <= 2;
+  state === 'writable' && inodes !== undefined && hasRunOut('inodes', inodes);
 
 /** Finds the disk that an error is about. A bare file name may be relative to any directory, so it excludes no disk. */
 function diskOf(
