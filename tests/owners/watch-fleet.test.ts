@@ -62,13 +62,14 @@ it('traces the errors of a proxy on one host to the service on the other, and pa
   await desk.run('touch load; (while [ -e load ]; do curl -s 10.0.0.1:90/; sleep 0.1; done) >/dev/null 2>&1 &');
   await vi.waitFor(async () => expect(await said('reknit status')).toMatch(/ok elsewhere .*api-on-b/), SOON);
   await b.run('systemctl kill -s KILL api');
-  const causeOfProxy = async (): Promise<unknown> => {
+  const proxyCondition = async (): Promise<unknown> => {
     const { conditions } = JSON.parse((await a.try('reknit status --json --data /var/lib/reknit')).stdout);
     return conditions.find(({ name }: { name: string }) => name === 'nginx-on-a');
   };
-  await vi.waitFor(async () => expect(await causeOfProxy()).toMatchObject({ causedBy: 'component/api-on-b' }), LATER);
+  await vi.waitFor(async () => expect(await proxyCondition()).toMatchObject({ causedBy: 'component/api-on-b' }), LATER);
   await b.run('systemctl start api');
   await isPaged(/^resolved: api-on-b/);
+  await vi.waitFor(async () => expect(await proxyCondition()).toMatchObject({ state: 'ok' }), LATER);
   await desk.run('rm load');
   expect((await headlines()).slice(before)).toEqual([expect.stringMatching(/^api-on-b is down/), expect.stringMatching(/^resolved/)]);
 }, 300_000);
