@@ -4,6 +4,7 @@ export { type Front, frontNamesOf, frontsOf } from './fronts.js';
 export { storageFlagsOf } from './member-flags.js';
 export {
   BACKUP_DEFAULTS,
+  discovers,
   formatNeededBy,
   HEARTBEAT_EVERY_MS,
   isHeaderValue,
@@ -35,7 +36,6 @@ export type { StoreSettings } from './schema/store.js';
 export type { CertificateFiles } from './schema/tls.js';
 export { parseBytes } from './schema/units.js';
 export type { Watch, WatchSettings } from './schema/watch.js';
-export { discovers } from './schema/watch.js';
 export { slowDigest } from './slow-digest.js';
 export { fillIn, proxyNameOf, subjectsOf, VARIABLES, variablesIn } from './variables.js';
 export type { Problem } from './yaml/reader.js';

@@ -74,6 +74,9 @@ export function formatNeededBy(webhook: unknown): PageFormatName | undefined {
   return FORMATS_BY_HOST.get(address.hostname);
 }
 
+export const discovers = <Settings extends { readonly discover?: boolean }>(watch: Settings | undefined): watch is Settings =>
+  watch !== undefined && watch.discover !== false;
+
 /** Returns whether `watch.ignore` has one of the names of a thing. */
 export const isIgnored = (watch: { readonly ignore?: readonly string[] } | undefined, names: readonly string[]): boolean =>
   watch?.ignore?.some((pattern) => names.some((name) => matches(name, pattern))) === true;

@@ -7,7 +7,7 @@ const EXPECTED = 'true, or a map such as { ignore: [NAME] }';
 
 const ignored = textOf(
   'the name of a service or a mount point, such as nginx, "runner-*" or /mnt/old',
-  v.pipe(v.string(), v.nonEmpty(), v.maxLength(255), v.check((name) => !/\p{Cc}/u.test(name))),
+  v.pipe(v.string(), v.regex(/^[ -~\u00a0-\uffff]{1,255}$/)),
 );
 
 export const watchSettings = map(EXPECTED, {
@@ -26,9 +26,6 @@ export const watchSettings = map(EXPECTED, {
 });
 
 export type WatchSettings = Output<typeof watchSettings>;
-
-export const discovers = <Settings extends WatchSettings>(watch: Settings | undefined): watch is Settings =>
-  watch !== undefined && watch.discover !== false;
 
 /** Each service that is found becomes a copy of the template, so the agent needs no reader for YAML. */
 export type Watch<Component> = WatchSettings & { readonly template: Component };

@@ -40,6 +40,7 @@ async function startAgent(config: object = { dataDir: scratchDirectory() }) {
     runtime: { clock: host.clock, random, log },
     config: { nodes: [{ name: 'web-1' }], ...config },
     specification: { declaration: { components: [] } },
+    found: () => [],
     peerOf: (to: string) => ({ call: async () => `sent to ${to}` }),
     hasStopped: () => false,
   } as unknown as AgentParts;

@@ -2,7 +2,7 @@
 // that comes or goes makes no revision, and the hosts of a fleet still declare the same.
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@reknit/base';
-import { subjectsOf } from '@reknit/config';
+import { discovers, subjectsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { FoundService } from '@reknit/owners';
 import type { ComponentDriver } from '@reknit/programs';
@@ -49,7 +49,7 @@ export class FoundComponents {
   get firstLook(): { isPending(): boolean; end(): void } {
     const { specification } = this.#options;
     return {
-      isPending: () => specification.record.declaration.watch !== undefined && this.#record.hasListedProblems !== true,
+      isPending: () => discovers(specification.record.declaration.watch) && this.#record.hasListedProblems !== true,
       end: () => this.#save({ ...this.#record, hasListedProblems: true }),
     };
   }

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { nextBackOffMs, shellWord } from '@reknit/base';
 import type { Client } from '@reknit/client';
-import { subjectsOf } from '@reknit/config';
+import { discovers, subjectsOf } from '@reknit/config';
 import type { EngineEvent } from '@reknit/engine';
 import type { MoveStep } from '@reknit/fleet';
 import { isGivenUp } from '@reknit/health';
@@ -136,7 +136,7 @@ export class SupervisedCluster {
     this.layout = layout;
     this.#host = host;
     this.#tls = tls;
-    this.#hasWatch = watch !== undefined;
+    this.#hasWatch = discovers(watch);
     this.#obstacles = obstacles;
     this.runtime = runtime;
     const observed = components.filter((each) => !isStartedByAgent(each));
@@ -185,7 +185,7 @@ export class SupervisedCluster {
         dataDir,
         runtime,
         components: settings.components,
-        runsMore: hasCluster(layout) || settings.watch !== undefined,
+        runsMore: hasCluster(layout) || discovers(settings.watch),
         tell: watcher.onNote,
         tellObstacle: watcher.onObstacle,
       });
