@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { CHECKOUT, Machine } from './machine.js';
 
-const SOON = { timeout: 120_000, interval: 3000 };
+const SOON = { timeout: 90_000, interval: 3000 };
 const HERE = `${CHECKOUT}/tests/owners`;
+const [WATCH_DATA, OWN_DATA] = ['--data /var/lib/reknit-watch', '--data /srv/own/data'];
 const UNITS = {
   stuck: 'deadlock 3001',
   mute: 'mute 3002',
@@ -54,7 +55,7 @@ beforeAll(async () => {
   await machine.run(`mkdir /srv/faults; touch /srv/pages; cp ${HERE}/client-app.mjs /srv; systemctl start ${Object.keys(UNITS).join(' ')}
     node /srv/receiver.cjs >/dev/null 2>&1 &
     docker run -d --init --name box -p 3009:80 -v /srv:/srv app node /srv/client-app.mjs deadlock 80
-    cd /srv/own; reknit up -d --data /srv/own/data`);
+    reknit up -d -f /srv/own/reknit.yaml ${OWN_DATA}`);
   await vi.waitFor(
     () => machine.run('for port in 3001 3002 3003 3004 3006 3007 3008 3009; do curl -sf localhost:$port; done'),
     SOON,
@@ -63,20 +64,22 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => machine.stop());
 
-async function conditions(flags = ''): Promise<Record<string, Told>> {
+async function conditions(flags = WATCH_DATA): Promise<Record<string, Told>> {
   const all: (Told & { kind: string })[] = JSON.parse((await machine.try(`reknit status --json ${flags}`)).stdout).conditions;
   return Object.fromEntries(all.filter(({ kind }) => kind === 'component').map((each) => [each.name, each]));
 }
 
 const each = (names: readonly string[], told: object): object => Object.fromEntries(names.map((name) => [name, told]));
-const hasConditions = (expected: object, flags = ''): Promise<void> =>
+const hasConditions = (expected: object, flags = WATCH_DATA): Promise<void> =>
   vi.waitFor(async () => expect(await conditions(flags)).toMatchObject(expected), SOON);
 
 /** Returns the services that have had a page of this kind. */
 async function paged(kind: 'problem' | 'end'): Promise<readonly string[]> {
   const lines = (await machine.run('cat /srv/pages')).split('\n').filter(Boolean);
   const pages: { subject: string; resolved?: true }[] = lines.map((line) => JSON.parse(line));
-  const alike = pages.filter(({ resolved }) => (resolved ? 'end' : 'problem') === kind);
+  const alike = pages.filter(
+    ({ subject, resolved }) => subject.startsWith('component/') && (resolved ? 'end' : 'problem') === kind,
+  );
   return [...new Set(alike.map(({ subject }) => subject.replace('component/', '')))].sort();
 }
 
@@ -89,7 +92,7 @@ it('calls a service with clients serving, and one without them not probed', asyn
   });
   // The healthy past must be long enough to have long polls in it.
   await vi.waitFor(() => machine.run("test $(redis-cli info commandstats | grep -oP 'ping:calls=\\K\\d+') -ge 25"), SOON);
-  const { code, stdout } = await machine.try('reknit status');
+  const { code, stdout } = await machine.try(`reknit status ${WATCH_DATA}`);
   expect([code, stdout]).toEqual([0, expect.stringMatching(/stuck.* serving/)]);
 });
 
@@ -99,8 +102,8 @@ it('pages each service that fails its clients with its cause, and restarts none'
   await vi.waitFor(async () => expect(await paged('problem')).toEqual(BROKEN), SOON);
   const causes = Object.entries(CAUSES).map(([service, name]) => [service, { state: 'down', rootCause: { name } }]);
   await hasConditions({ ...Object.fromEntries(causes), ...each(['busy', 'calm', 'lonely', 'redis-server'], { state: 'ok' }) });
-  await hasConditions({ own: { state: 'down', reason: expect.stringContaining('its clients give up') } }, '--data /srv/own/data');
-  expect((await machine.try('reknit status --data /srv/own/data')).code).toBe(1);
+  await hasConditions({ own: { state: 'down', reason: expect.stringContaining('its clients give up') } }, OWN_DATA);
+  expect((await machine.try(`reknit status ${OWN_DATA}`)).code).toBe(1);
   expect(await mainPids()).toBe(before);
 });
 
@@ -118,7 +121,7 @@ it('says in one look which queues stand still, and shows open requests only as a
 });
 
 it('ends no page while the clients stay away, even under a new agent, and each when they are served', async () => {
-  await machine.run('systemctl stop users; reknit down; reknit watch -d');
+  await machine.run(`systemctl stop users; reknit down ${WATCH_DATA}; reknit watch -d`);
   await hasConditions({ mute: { state: 'down', reason: expect.stringContaining('no client has been served since') } });
   expect(await paged('end')).toEqual([]);
   await machine.run(`rm /srv/faults/on; ${USERS}; systemctl restart stuck leaky crowded; docker restart -t 0 box`);

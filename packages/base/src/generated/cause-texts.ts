@@ -188,6 +188,7 @@ export const CAUSE_TEXTS = {
   'fix.permission-denied.port': 'use a port above 1023, or grant CAP_NET_BIND_SERVICE',
   'fix.permission-denied.privilege': 'grant that user the access that the error names',
   'fix.pool-exhausted': 'look for code that takes from the pool and does not give back, or enlarge the pool',
+  'fix.pool-exhausted.clients': 'find out who holds them with  ss -tnp , or raise its limit on connections',
   'fix.port-in-use': 'declare another port, or find out which process has this one with  ss -ltnp',
   'fix.port-in-use.known': 'declare another port, or find out why that process has this one; to see it, run  ss -ltnp sport = :{port}',
   'fix.port-in-use.socket': 'give it another path, or find out which process has this one with  ss -lxp',

@@ -1,9 +1,15 @@
 // Asks the driver how each subject treats its clients, and remembers the failures that have not ended. They are journalled, so
 // that a new agent does not take the silence of clients that have gone away for a recovery. It decides nothing itself.
 import { joinClientEvidence, standingFailures } from '@reknit/health';
-import { type ClientEvidence, type ClientsFailed, type FailedClients, sameProcess } from '@reknit/model';
-import type { HostContext } from './host-context.js';
+import { type ClientEvidence, type ClientsFailed, type CompleteDriver, type FailedClients, type Journal, type SubjectMemory, sameProcess } from '@reknit/model';
 import type { Supervisor } from './supervisor.js';
+
+interface WatchedHost {
+  readonly driver: CompleteDriver;
+  readonly journal: Journal;
+  stamp(): number;
+  recall(subject: string): SubjectMemory;
+}
 
 interface Known extends FailedClients {
   readonly isUnwell?: boolean;
@@ -14,10 +20,10 @@ const outlineOf = (known: FailedClients | undefined): string =>
   known?.failures.map(({ source, treatment }) => `${source} ${treatment} ${known.readySince}`).join() ?? '';
 
 export class ClientWatch {
-  readonly #host: HostContext;
+  readonly #host: WatchedHost;
   readonly #known: WeakMap<Supervisor, Known> = new WeakMap();
 
-  constructor(host: HostContext) {
+  constructor(host: WatchedHost) {
     this.#host = host;
   }
 

@@ -101,9 +101,10 @@ export class Examiner implements Examinations {
 
   /** A new incident is examined at once, and a lasting failure again and again. */
   follow(supervisor: Supervisor): void {
-    const isOfClients = this.#onlyClients(supervisor) !== undefined;
-    const failure = this.#sameFailure(supervisor, isOfClients);
-    if (!isOfClients && !this.#hasFailingProcess(supervisor)) {
+    const clients = this.#onlyClients(supervisor);
+    const failure = this.#sameFailure(supervisor, clients !== undefined);
+    if (clients !== undefined && failure?.latest !== undefined && this.#haveLeft(clients, supervisor)) return;
+    if (clients === undefined && !this.#hasFailingProcess(supervisor)) {
       const isOver = (supervisor.incident ?? supervisor.handedOver ?? supervisor.refusal) === undefined;
       if (isOver && supervisor.state.kind !== 'halted') this.#failures.delete(supervisor);
       else if (supervisor.state.kind === 'living') this.recheck(supervisor);
@@ -323,6 +324,11 @@ export class Examiner implements Examinations {
   #sameFailure(supervisor: Supervisor, isOfClients: boolean): Failure | undefined {
     if (this.#failures.get(supervisor)?.isOfClients !== isOfClients) this.#failures.delete(supervisor);
     return this.#failures.get(supervisor);
+  }
+
+  /** Without clients that fail now, another examination would only lose sight of the cause. */
+  #haveLeft({ at }: ClientsFailed, { state }: Supervisor): boolean {
+    return this.#host.stamp() - at > RESTART_MS || (state.kind === 'living' && at < state.since);
   }
 
   /** Returns the failure of its clients, unless anything else is wrong with it. */

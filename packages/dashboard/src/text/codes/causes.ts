@@ -209,6 +209,7 @@ export const CAUSES = {
   'fix.permission-denied.grant': '用 chown 或 chmod 允许 uid {user} {access} {path}',
   'fix.permission-denied.port': '使用大于 1023 的端口，或授予 CAP_NET_BIND_SERVICE',
   'fix.permission-denied.privilege': '把错误中提到的访问权限授予该用户',
+  'fix.pool-exhausted.clients': '用  ss -tnp  查明是谁占着这些连接，或提高它的连接数上限',
   'fix.pool-exhausted': '排查从池中取用却不归还的代码，或扩大池',
   'fix.port-in-use': '改用其他端口，或用  ss -ltnp  查找占用它的进程',
   'fix.port-in-use.known': '改用其他端口，或查明该进程为何占用它：ss -ltnp sport = :{port}',

@@ -88,7 +88,8 @@ test('rollouts, the stop guard, moves and the proxies see an instance that serve
 });
 
 test('the page stays open while the clients stay away, also under a new agent, and ends when one is served', async () => {
-  const { pass, clients, pages, world, agent, conditionOf, componentIncidents } = await outage();
+  const { pass, clients, pages, world, agent, causes, conditionOf, componentIncidents } = await outage();
+  causes.set('n2', LEAK);
   await pass(15);
   clients.delete('n2');
   await pass(300);
@@ -98,9 +99,23 @@ test('the page stays open while the clients stay away, also under a new agent, a
   expect(conditionOf('n2')).toMatchObject({ state: 'down', reason: expect.stringContaining('no client has been served since') });
   expect(pages.map(({ resolved }) => resolved)).toEqual([undefined]);
   clients.set('n2', servedAt);
-  await pass(10);
+  await pass(20);
   expect(pages.map(({ resolved }) => resolved)).toEqual([undefined, true]);
   expect(componentIncidents()).toMatchObject([{ phase: { kind: 'resolved' } }]);
+});
+
+test('the incident begins with the first client that failed, and its cause outlasts the clients', async () => {
+  const { pass, clients, causes, world, conditionOf, componentIncidents } = await outage();
+  const since = world.clock.wall() - 20_000;
+  clients.set('n2', (now) => failedAt(now).map((each) => ({ ...each, since })));
+  causes.set('n2', LEAK);
+  await pass(15);
+  expect(componentIncidents()[0]?.moments.onset).toBeCloseTo(since, -2);
+  clients.delete('n2');
+  await pass(40);
+  causes.delete('n2');
+  await pass(20);
+  expect(conditionOf('n2')).toMatchObject({ rootCause: { name: 'leak' } });
 });
 
 test('a probe that has noticed the failure too vouches for the recovery, although no client comes', async () => {

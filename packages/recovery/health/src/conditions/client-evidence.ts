@@ -9,6 +9,8 @@ import { type HealthCondition, reasonIn } from './condition.js';
 
 /** A source sees a lasting failure more often than this. */
 const FAILURE_FRESH_MS: Millis = 60_000;
+/** A queue that stands still is seen again within this time. */
+const SOCKETS_SEEN_MS: Millis = 15_000;
 /** A service with a client every minute or so stays "serving" between them. */
 const SERVING_FRESH_MS: Millis = 180_000;
 /** A new process that gets no client cannot prove itself. After this time it is as unknown as any other without clients. */
@@ -44,8 +46,8 @@ export function standingFailures(
 /** The sockets cannot tell an error from an answer, so of the other failures they end only errors that have long ceased. */
 function ends(served: ClientsServed, failure: ClientsFailed): boolean {
   if (served.source === failure.source) return served.at > failure.at;
-  const isWitness = failure.source === 'errors' || (failure.source === 'sockets' && served.source === 'access-log');
-  return isWitness && served.at - failure.at > FAILURE_FRESH_MS;
+  if (failure.source === 'sockets') return served.source === 'access-log' && served.at - failure.at > SOCKETS_SEEN_MS;
+  return failure.source === 'errors' && served.at - failure.at > FAILURE_FRESH_MS;
 }
 
 /** A failure outweighs any success of another source. Of several, the worst counts, and then the earliest. */

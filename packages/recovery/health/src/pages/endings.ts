@@ -20,6 +20,7 @@ const ALARMS_KNOWN_MS: Millis = 1000;
 /** An overload or a leak needs time to build up again. */
 const RECURRING_MS: Millis = 120_000;
 const UNEXPLAINED_MS: Millis = 30_000;
+const CLIENTS_SERVED_MS: Millis = 15_000;
 /** Another host may see a recovery this much earlier. */
 const VIEWS_DIFFER_MS: Millis = 1500;
 
@@ -135,10 +136,12 @@ function probationMs(review: Review, incident: string): Millis {
   const lead = review.condition(id);
   if (!outage || !isProgram(lead)) return 0;
   if (cause !== undefined && (isOutside(cause) || cause.name === 'signalled')) return 0;
-  if (isSpecific(cause) && cause.restartCures) return RECURRING_MS;
   const onset = review.input.incidents.get(incident)?.moments.onset ?? review.input.stamp;
   const isOfOutage = (each: Incident): boolean => !isFinal(each) || each.phase.at >= onset;
-  return incidentsOf(review, lead).filter(isOfOutage).some(wasRestartedAlive) ? UNEXPLAINED_MS : 0;
+  const repairs = incidentsOf(review, lead).filter(isOfOutage);
+  // Without an incident only its clients have shown the outage, and they are served again.
+  if (isSpecific(cause) && cause.restartCures) return repairs.length > 0 ? RECURRING_MS : CLIENTS_SERVED_MS;
+  return repairs.some(wasRestartedAlive) ? UNEXPLAINED_MS : 0;
 }
 
 /** Whether the program serves only through instances whose recovery is still being verified. */

@@ -38,7 +38,9 @@ export function openForCondition(
   const turn = scope.isOutage ? CONDITION_KINDS.outage : CONDITION_KINDS.other;
   const id = incident ?? incidentId(lead.id, `${agentId}/${turn}`, stamp);
   const account = accountAlong(lead, conditions);
-  const lastedMs = now - (episodeOf(review.memory.episodes, lead)?.since ?? now);
+  // Clients have been failing for a while by the time that this is certain.
+  const ofClientsMs = lead.failsClients ? wall - (lead.since ?? wall) : 0;
+  const lastedMs = Math.max(ofClientsMs, now - (episodeOf(review.memory.episodes, lead)?.since ?? now));
   const problem = sayProblem(lead, effects, conditions);
   if (incident === undefined) review.incidentChanges.push({ kind: 'open', id, condition: lead, problem, lastedMs, ...account });
   review.page(

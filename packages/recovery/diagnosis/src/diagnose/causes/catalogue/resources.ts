@@ -217,7 +217,11 @@ export const poolExhausted: CauseEntry = {
     const { dependencies, errors, clients, unserved } = facts;
     const held = (clients?.connections ?? 0) + (clients?.unanswered ?? 0);
     if (unserved === 'turned-away' && held > 1)
-      return { summary: say('cause.pool-exhausted.clients', { count: held }), support: 'guessed' };
+      return {
+        summary: say('cause.pool-exhausted.clients', { count: held }),
+        nextStep: say('fix.pool-exhausted.clients'),
+        support: 'guessed',
+      };
     // A request also leaves its session idle while it waits for another server.
     if (stalledServer(facts) !== undefined) return undefined;
     if (!isSeenSilent(facts) && !errors.some((error) => says(error, /timed? ?out|deadline/i))) return undefined;
@@ -237,6 +241,7 @@ export const poolExhausted: CauseEntry = {
     'cause.pool-exhausted.clients': 'it holds {count} connections and turns new ones away, probably at its limit',
     'cause.pool-exhausted.leak': 'its pool of connections to {database} is exhausted, probably by a leak',
     'cause.pool-exhausted.workers': 'it has reached its connection limit, worker_connections',
+    'fix.pool-exhausted.clients': 'find out who holds them with  ss -tnp , or raise its limit on connections',
     'fix.pool-exhausted': 'look for code that takes from the pool and does not give back, or enlarge the pool',
   },
 };
