@@ -1,7 +1,15 @@
 // Asks the driver how each subject treats its clients, and remembers the failures that have not ended. They are journalled, so
 // that a new agent does not take the silence of clients that have gone away for a recovery. It decides nothing itself.
 import { joinClientEvidence, standingFailures } from '@reknit/health';
-import { type ClientEvidence, type ClientsFailed, type CompleteDriver, type FailedClients, type Journal, type SubjectMemory, sameProcess } from '@reknit/model';
+import {
+  type ClientEvidence,
+  type ClientsFailed,
+  type CompleteDriver,
+  type FailedClients,
+  type Journal,
+  type SubjectMemory,
+  sameProcess,
+} from '@reknit/model';
 import type { Supervisor } from './supervisor.js';
 
 interface WatchedHost {
