@@ -76,5 +76,6 @@ test('the trial restart of a callee that passes its probes all along does not pu
   };
   const wellUntil = edge!.facts.timeline!.wellUntil!;
   expect(await blamedAfterStartAt(wellUntil + 1000)).toBeUndefined();
-  expect(await blamedAfterStartAt(wellUntil - 1000)).toBe('deploy-and-data-api');
+  expect(await blamedAfterStartAt(wellUntil - 1000)).toBeUndefined();
+  expect(await blamedAfterStartAt(wellUntil - 10_000)).toBe('deploy-and-data-api');
 });

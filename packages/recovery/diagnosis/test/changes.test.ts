@@ -148,6 +148,7 @@ test.each([
   [['cwd'], [900, 300], undefined],
   [['env.LOG_LEVEL'], [300, 100], undefined],
   [['cwd'], [300, 100], 'deploy'],
+  [['cwd'], [300, 2], undefined],
 ])('a bug is put down to an earlier deploy of %j only if it has come back (good starts %j s ago)', async (what, starts, kind) => {
   const goodStarts = starts.map((seconds) => ONSET - 1000 * seconds);
   expect((await blamedWith(BUG, deploy(300, { what }), {}, goodStarts))?.kind).toBe(kind);

@@ -17,6 +17,8 @@ const WARM_UP_MS: Millis = 15_000;
 const SOON_MS: Millis = 60_000;
 /** The agent reads a log this often. */
 const READING_MS: Millis = 5000;
+/** A failure that a restart has not cured shows in the log again within two readings. */
+const CURED_MS: Millis = 2 * READING_MS;
 const CODE = /^(?:cwd|command)$|^\/.*\.(?:[cm]?js|ts|py|rb|pl|php|lua|sh|jar|class)$/;
 
 /** From the nearest to the farthest. A `user` calls the failing program or one of its callees. */
@@ -216,10 +218,12 @@ function errsSince({ from, until = from }: RecentChange, { failing, path }: Scen
  * has changed since, such as its data.
  */
 function hasComeBack({ change: { what, from }, witness }: Suspect, { path }: Scene): boolean {
-  // A callee that passes its probes all along is cured only if the symptom has gone too.
-  const { wellUntil = Number.POSITIVE_INFINITY } = witness === path[0] ? {} : (path[0]?.timeline ?? {});
-  const cures = (witness.timeline?.goodStarts ?? []).filter((at) => at >= from && at <= wellUntil);
-  return what.some((name) => CODE.test(name)) && cures.length > 1;
+  const { wellUntil = Number.POSITIVE_INFINITY } = path[0]?.timeline ?? {};
+  // A shallow probe passes after each start, so a restart has cured only if the symptom stayed away. Without a probe, the time
+  // at which a program was last well may date from an earlier process.
+  const hasCured = (at: number): boolean => wellUntil - at >= CURED_MS || (witness === path[0] && wellUntil < at);
+  const [, ...restarts] = (witness.timeline?.goodStarts ?? []).filter((at) => at >= from);
+  return what.some((name) => CODE.test(name)) && restarts.some(hasCured);
 }
 
 /** A program uses these words for its own settings and files, but also for an answer that it does not understand. */
