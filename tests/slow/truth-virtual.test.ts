@@ -159,6 +159,22 @@ test('a rollout spares the last copy of a Redis that has no primary', async () =
   expect(history.samples.at(-1)!.data!.copies).toHaveLength(3);
 });
 
+test('the restarts of single instances spare the last copy of a Redis that has no primary', async () => {
+  const restarts = ['db-2', 'db-3'].map((instance): Step => ({ kind: 'restart-instance', component: 'db', instance }));
+  const steps: readonly Step[] = [
+    { kind: 'mode', component: 'db', mode: 'passive' },
+    { kind: 'kill-instance', instance: 'db-1' },
+    ...restarts,
+    { kind: 'approve', component: 'db' },
+  ];
+  const history = await runVirtual({ ...oneHost('redis'), seed: 1, steps: steps.map((step) => ({ step, holdMs: 6000 })) });
+  expect(history.steps.flatMap(({ step, succeeded }) => (step.kind === 'restart-instance' ? succeeded : []))).toEqual([
+    true,
+    false,
+  ]);
+  expect(history.samples.at(-1)!.data!.copies).toHaveLength(3);
+});
+
 test('a component stays scaled to 0 for the others when a host is lost right after the command', async () => {
   const steps: Plan['steps'] = [
     { step: { kind: 'scale-to-zero', component: 'web' }, holdMs: 50 },

@@ -294,7 +294,10 @@ function addRestart(program: ReknitCommand): void {
       'Stops a member or an instance gracefully, starts it again and verifies it. It also starts one that the agent has stopped retrying. The instances of a component are restarted one at a time, as by "reknit apply", and --json then follows schemas/apply.schema.json. Refused if the cluster would lose its quorum, or if the program could not be started again. Exit code 0: verified; 1: failed or refused; 3: no agent answers.',
     )
     .argument('<target...>', 'for example n2, web-1 or web; several are restarted in turn')
-    .option('--force', 'proceed even if the cluster loses its quorum, no other instance serves, or the start is expected to fail')
+    .option(
+      '--force',
+      'proceed even if the cluster loses its quorum, data in memory are lost, no other instance serves, or the start is expected to fail',
+    )
     .confirmsLoss()
     .option('--no-wait', 'return as soon as the restart has started')
     .option('--verbose', 'print each step')

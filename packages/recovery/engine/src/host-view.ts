@@ -4,7 +4,7 @@ import { toHex } from '@reknit/base';
 import { classOf, isAnotherGroupFull } from '@reknit/diagnosis';
 import type { PlannedStop } from '@reknit/fleet';
 import type { Action, Check, DeployedRelease, FaultName, OwnerReport, Policy, Seen, Silence, SubjectMemory } from '@reknit/model';
-import { closedAt, type Incident, isClosed, isFailingProbe, NO_STORE, type Signal } from '@reknit/model';
+import { closedAt, FRESH_MS, type Incident, isClosed, isFailingProbe, NO_STORE, type Signal } from '@reknit/model';
 import type { Asker, HostView } from '@reknit/repair';
 import { DEFAULT_POLICY, type Kin, type PastRepair } from '@reknit/repair';
 import type { SkippedJob, StartCause } from '@reknit/rollout';
@@ -74,6 +74,11 @@ export class LiveView implements SubjectView {
     return stop.others.length === 0 || this.#host.signals(this.#subject).some(isFailingProbe) ? undefined : stop;
   }
 
+  #isAnsweringReplica(): boolean {
+    const own = this.#host.roles.reports().find(({ subject }) => subject === this.#subject);
+    return own?.observation?.role === 'replica' && own.observedAgoMs <= FRESH_MS;
+  }
+
   hostView(state: State, memory: SubjectMemory): HostView {
     const { mark, budget, halt, hasFinished, exits } = memory;
     const host = this.#host;
@@ -82,6 +87,7 @@ export class LiveView implements SubjectView {
     const kin = host.kin();
     const { outsideCause, findings } = this.examined(state);
     const quorum = state.kind === 'living' ? host.driver.surroundings(subject).quorum : undefined;
+    const isLastCopy = host.roles.isLastCopy(subject);
     const backOff = { ...settings.backOff, restartsMax: policy.budget?.repairs ?? settings.backOff.restartsMax };
     return {
       retired: this.retired(),
@@ -96,7 +102,8 @@ export class LiveView implements SubjectView {
         host.places.objectionTo(subject) ??
         host.roles.objectionTo(subject) ??
         (host.arriving.has(subject) ? ARRIVING : undefined),
-      isLastCopy: host.roles.isLastCopy(subject),
+      isLastCopy,
+      awaitsPromotion: isLastCopy && policy.state === 'volatile' && this.#isAnsweringReplica(),
       plannedStop: (mark?.until ?? 0) > now ? mark : undefined,
       missingDependencies: missingDependencies(host, subject, kin),
       awaitedDatabases: awaitedDatabases(host, subject),

@@ -11,7 +11,7 @@ export function whyNotStopped(view: RolloutView, step: Step, isLastCopy: Subject
   const { subject, handsOver } = step;
   if (isRemoval(step) && handsOver !== true) return undefined;
   if (isLastCopy && view.instances().policy(subject).state === 'volatile')
-    return `its memory holds the last copy of the data; wait for a primary, or give the data up with  reknit restart ${subject}`;
+    return `its memory holds the last copy of the data; wait for a primary, or give the data up with  reknit restart ${subject} --force`;
   const obstacle = isRemoval(step) ? undefined : view.instances().whyNotStartable(subject);
   return obstacle === undefined ? undefined : `it cannot be started: ${obstacle}`;
 }

@@ -28,6 +28,8 @@ export const REPAIRS = {
     'a later run of a job is not retried; correct it, and apply the file again, or apply the previous version, which then runs again',
   'restraint.kill-switch': 'the kill switch {path} is present: only observing until it is removed',
   'restraint.kill-switch-unreadable': 'the kill switch {path} cannot be read: only observing',
+  'restraint.unpromoted-copy':
+    'its memory holds the last copy of the data; wait for a primary, or give the data up with  reknit restart {subject} --force',
   'restraint.last-copy': 'its memory holds the last copy of the data, which a restart would lose',
   'restraint.last-serving': 'it is the last instance that serves, so its repair waits for one of {subjects}',
   'restraint.maintenance': 'in maintenance{left} (set by {by}): only observing',

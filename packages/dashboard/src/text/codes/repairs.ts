@@ -26,6 +26,7 @@ export const REPAIRS = {
   'restraint.job-not-retried': '任务的后续运行不会重试；请修正后重新应用文件，或应用上一版本使其再次运行',
   'restraint.kill-switch': '存在紧急开关 {path}：删除之前只观察',
   'restraint.kill-switch-unreadable': '无法读取紧急开关 {path}：只观察',
+  'restraint.unpromoted-copy': '它的内存中是数据的最后一份副本；请等待主库产生，或用  reknit restart {subject} --force  放弃数据',
   'restraint.last-copy': '它的内存中是数据的最后一份副本，重启会使其丢失',
   'restraint.last-serving': '它是最后一个提供服务的实例，因此修复要等到 {subjects} 之一恢复服务',
   'restraint.maintenance': '维护中{left}（由 {by} 设置）：只观察',

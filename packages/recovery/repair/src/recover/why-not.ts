@@ -61,6 +61,8 @@ export interface HostView extends ChainView {
   readonly runningDependants?: readonly string[];
   /** Its memory holds data that no other instance has. */
   readonly isLastCopy?: boolean;
+  /** That copy is a replica which answers and saves no files, so only its promotion keeps the data. */
+  readonly awaitsPromotion?: boolean;
   /** The guard of stops has objected since that time, because none of these instances serves. */
   readonly lastServing?: { readonly awaited: readonly string[]; readonly since: number } | undefined;
   /** What would be lost with its data directory. */
@@ -178,7 +180,7 @@ const RULES: readonly { readonly rule: Rule; readonly binds: readonly Asker[] }[
   { rule: dependencies, binds: AUTOMATIC },
   { rule: outsideCause, binds: AUTOMATIC },
   { rule: trial, binds: AUTOMATIC },
-  { rule: lastCopy, binds: AUTOMATIC },
+  { rule: lastCopy, binds: UNFORCED },
   { rule: lastServing, binds: UNFORCED },
   { rule: dataLoss, binds: UNFORCED },
   { rule: quorum, binds: EVERYBODY },
@@ -389,8 +391,11 @@ function trial(action: Intent, { incident, view }: WhyNotQuestion): readonly Rea
 const dependants = ({ runningDependants = [] }: HostView): readonly Reason[] =>
   runningDependants.flatMap((name) => reasonIf('dependant', say('restraint.dependant', { name }), `reknit why ${name}`));
 
-function lastCopy(action: Intent, { subject, view }: WhyNotQuestion): readonly Reason[] {
+function lastCopy(action: Intent, { subject, asker, view }: WhyNotQuestion): readonly Reason[] {
   if (view.isLastCopy !== true || action === 'start' || !DISRUPTIVE.has(action)) return [];
+  // Whoever restarts the instances in turn may come to the last one before the election has ended.
+  const refusal = view.awaitsPromotion && action === 'restart' ? say('restraint.unpromoted-copy', { subject }) : undefined;
+  if (asker === 'operator') return reasonIf('last-copy', refusal, `reknit why ${subject}`);
   return reasonIf('last-copy', say('restraint.last-copy'), `reknit restart ${subject}`);
 }
 
