@@ -10,7 +10,7 @@ const SETTLE_MS = 70_000;
 const MEASURED_MS = 120_000;
 const BUNDLES = new URL('../../packages/cli/dist/packed/', import.meta.url);
 const WATCH = 'system.slice/reknit-watch.service';
-const REFERENCE = 'system.slice/reference.service';
+const REFERENCE = 'system.slice/run-reference.service';
 const OWNERS = ['init.scope', 'system.slice/docker.service', 'system.slice/dbus.service'];
 
 const UNIT = `[Service]
@@ -49,7 +49,7 @@ it.each([
     const onceCpuSeconds = user! + system! + (await cpuSeconds(machine, OWNERS)) - ownersBefore;
 
     await machine.run(`${reknit} unit --watch >/etc/systemd/system/reknit-watch.service; systemctl start reknit-watch`);
-    await machine.run(`systemd-run --unit reference node -e "${POLLER}"`);
+    await machine.run(`systemd-run --unit run-reference node -e "${POLLER}"`);
     await sleep(SETTLE_MS);
     const used = (): Promise<number[]> => Promise.all([[WATCH], OWNERS, [REFERENCE]].map((each) => cpuSeconds(machine, each)));
     const before = await used();

@@ -36,9 +36,9 @@ export class Deployment {
     await this.#machine.run(`mkfifo /srv/${name}.pipe\n${WORDS[kind].create(name, restart, graceS)}`);
   }
 
-  async declare(components: object): Promise<void> {
+  async declare(components: object, more: object = {}): Promise<void> {
     const pages = [{ command: ['sh', '-c', `cat >>${this.#directory}/pages; echo >>${this.#directory}/pages`] }];
-    await this.#machine.write(`${this.#directory}/reknit.yaml`, JSON.stringify({ components, pages }));
+    await this.#machine.write(`${this.#directory}/reknit.yaml`, JSON.stringify({ components, pages, ...more }));
   }
 
   /** Returns both outputs, whatever the exit code. */

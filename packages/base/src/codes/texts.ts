@@ -12,6 +12,7 @@ import { MACHINE } from './texts/machine.js';
 import { OWNERS } from './texts/owners.js';
 import { REFUSALS } from './texts/refusals.js';
 import { REPAIRS } from './texts/repairs.js';
+import { TIMERS } from './texts/timers.js';
 
 export type Texts = typeof CONDITIONS &
   typeof CLIENTS &
@@ -22,6 +23,7 @@ export type Texts = typeof CONDITIONS &
   typeof REPAIRS &
   typeof MACHINE &
   typeof OWNERS &
+  typeof TIMERS &
   typeof REFUSALS &
   typeof DETAILS &
   typeof ERRORS;
@@ -37,6 +39,7 @@ export const TEXTS: Texts = {
   ...REPAIRS,
   ...MACHINE,
   ...OWNERS,
+  ...TIMERS,
   ...REFUSALS,
   ...DETAILS,
   ...ERRORS,

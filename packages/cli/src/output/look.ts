@@ -65,7 +65,7 @@ function summaryOfServices({ services, lacks }: Look): string {
   const unknown = services.filter(({ state }) => state === 'unknown').length;
   const broken = services.filter(isBroken).length - unknown;
   const unprobed = services.filter(({ state }) => state === 'running').length;
-  if (services.length === 0) return 'No unit listens or has failed, and no container was found.';
+  if (services.length === 0) return 'No unit and no container was found.';
   const all = plural(services.length, 'service');
   const sentences = [
     ...(broken > 0 ? [`${broken} of ${all} ${broken === 1 ? 'is' : 'are'} broken.`] : []),

@@ -7,7 +7,7 @@ import { type DeclaredCommand, hook, texts, words } from './commands.js';
 import { detect, verify } from './detect.js';
 import { account, limits, log } from './execution.js';
 import { componentHosts, whenCutOff } from './fleet.js';
-import { container, unit } from './owned.js';
+import { container, mustRun, unit } from './owned.js';
 import { absolute, directoryOf } from './paths.js';
 import { ports } from './ports.js';
 import { proxy } from './proxy.js';
@@ -50,6 +50,10 @@ const fields = map(
     }),
     unit: field(unit, 'A service that systemd runs, in place of `command`. Reknit watches it, and never deploys or stops it.'),
     container: field(container, 'Likewise a container that Docker runs: `PROJECT/SERVICE` of Compose, or its name.'),
+    mustRun: field(
+      mustRun,
+      'Reknit starts this unit or container once its owner has given up, and pages if it stays stopped. It makes `active` the default mode.',
+    ),
     cwd: field(directoryOf(absolute(template('a directory'))), 'The working directory, relative to this file.', { default: '.' }),
     env: field(texts('a map of variables'), 'Environment variables, in addition to `PORT` and those of the agent.', {
       default: {},
@@ -168,6 +172,7 @@ const gathered = convert(fields, (values, given, scope) => {
     start,
     state,
     files,
+    mustRun,
     hosts = [],
     whenCutOff = 'stop',
     recover,
@@ -179,7 +184,7 @@ const gathered = convert(fields, (values, given, scope) => {
   const isOwned = (rest.unit ?? rest.container) === undefined ? undefined : (true as const);
   const policy: Policy = {
     ...recover.policy,
-    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, oncePerFleet, state, files, isOwned }),
+    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, oncePerFleet, state, files, isOwned, mustRun }),
     ...(hosts.length === 0 ? {} : { hosts, whenCutOff }),
   };
   const runs: readonly DeclaredCommand[] = recover.runs;
@@ -199,6 +204,7 @@ function storedComponent(): stored.Form {
     start,
     state,
     files,
+    mustRun,
     hosts,
     whenCutOff,
     recover: _,
@@ -211,7 +217,7 @@ function storedComponent(): stored.Form {
     instances: stored.whole(0),
     hooks: v.optional(stored.record(hook.stored!)),
     runs: v.optional(stored.list(hook.stored!)),
-    policy: stored.changing({ restart, oneShot, oncePerFleet, state, files, hosts, whenCutOff })(recover.stored),
+    policy: stored.changing({ restart, oneShot, oncePerFleet, state, files, mustRun, hosts, whenCutOff })(recover.stored),
   };
   for (const name of ALWAYS_STORED) all[name] = v.nonOptional(all[name]!, 'is missing');
   return stored.object(all);

@@ -1,8 +1,8 @@
 // `unit:` and `container:` name a service that systemd or Docker runs, in place of `command:`.
 import * as v from 'valibot';
 import type { Field } from '../yaml/reader.js';
-import { textOf } from './scalars.js';
-import { refine } from './schema.js';
+import { duration, flag, textOf } from './scalars.js';
+import { either, field, map, refine } from './schema.js';
 
 /** It stands where a program would. Agents compare declarations as texts, so it stays as 0.7.0 has written it. */
 const NO_PROGRAM = '(a unit or a container needs a newer Reknit on this host)';
@@ -16,6 +16,7 @@ export const unit = refine(
     v.pipe(v.string(), v.regex(/^\w[\w:.\\@-]{0,254}$/)),
   ),
   (name, given) => {
+    if (name.endsWith('.timer')) return given.fail(`is "${name}", which runs no program: expected the service that it starts`);
     if (OTHER_UNIT_TYPE.test(name)) return given.fail(`is "${name}", which runs no program: expected a service`);
     if (/@(?:\.service)?$/.test(name)) return given.fail(`is the template "${name}": expected one of its instances`);
     return name.replace(/\.service$/, '');
@@ -27,6 +28,32 @@ export const container = textOf(
   v.pipe(v.string(), v.regex(/^\w[\w.-]{0,254}(?:\/\w[\w.-]{0,254}(?:\/\d{1,4})?)?$/)),
 );
 
+/** An upgrade of a package, which may stop its service meanwhile, is over by then. */
+const PAGE_AFTER = '5m';
+
+const mustRunSettings = map('true, or a map such as { pageAfter: 10m }', {
+  pageAfter: field(duration({ minMs: 1000 }), 'How long it may stay stopped on request before that is paged.', {
+    default: PAGE_AFTER,
+    as: 'pageAfterMs',
+  }),
+});
+
+const isTrue = ({ source = '' }: Field): boolean => /^(?:true|yes|on)$/i.test(source);
+
+export const mustRun = either({
+  other: {
+    ...flag,
+    expected: mustRunSettings.expected,
+    read(given, scope) {
+      if (isTrue(given)) return mustRunSettings.read(given.withEntries([]), scope);
+      return !given.isPresent || /^(?:false|no|off)$/i.test(given.source ?? '')
+        ? undefined
+        : given.wrong(mustRunSettings.expected);
+    },
+  },
+  map: mustRunSettings,
+});
+
 const OF_THE_OWNER = ['cwd', 'env', 'user', 'group', 'envFile', 'expandEnv', 'limits', 'restart', 'stop', 'log', 'reload'];
 const OF_OWN_PROGRAMS = ['oneShot', 'oncePerFleet', 'whenCutOff', 'proxy', 'upstreams', 'rollout', 'replication', 'backup'];
 const ACTIONS_OF_OWN_PROGRAMS = /^(?:stop|fence|relocate|roll-?back)$/i;
@@ -34,6 +61,11 @@ const ACTIONS_OF_OWN_PROGRAMS = /^(?:stop|fence|relocate|roll-?back)$/i;
 /** Returns the component with what the common fields need, and without the fields that it has refused. */
 export function asOwned(given: Field): Field {
   const [kind, second] = ['unit', 'container'].filter((name) => given.has(name));
+  if (kind === undefined && given.has('mustRun'))
+    given.failAt(
+      'mustRun',
+      'applies only to a unit or a container, because Reknit keeps its own programs running anyway: remove it',
+    );
   if (kind === undefined) return given;
   const [owner, place] = kind === 'unit' ? ['systemd', 'the unit'] : ['Docker', "the container's definition"];
   const refusals = new Map<string, string>([
@@ -47,11 +79,12 @@ export function asOwned(given: Field): Field {
   refuseStartsAndStops(given, `${owner} runs it`);
   const recover = given.get('recover');
   const hasMode = recover.isPresent && (!recover.isMap || recover.get('mode').isPresent);
-  const observing = given.withValue('observe');
+  const declared = given.get('mustRun');
+  const mode = given.withValue(declared.isMap || isTrue(declared) ? 'active' : 'observe');
   const added: Readonly<Record<string, Field>> = {
     command: given.withValue([NO_PROGRAM]),
     log: given.withValue(COPY_OF_OUTPUT),
-    recover: hasMode ? recover : recover.withEntries([...entriesOf(recover), ['mode', observing]]),
+    recover: hasMode ? recover : recover.withEntries([...entriesOf(recover), ['mode', mode]]),
   };
   return given.withEntries([...entriesOf(given).filter(([name]) => !refusals.has(name)), ...Object.entries(added)]);
 }

@@ -11,6 +11,7 @@ import { MACHINE } from './codes/machine.js';
 import { OWNERS } from './codes/owners.js';
 import { REFUSALS } from './codes/refusals.js';
 import { REPAIRS } from './codes/repairs.js';
+import { TIMERS } from './codes/timers.js';
 
 export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...CONDITIONS,
@@ -21,6 +22,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...REPAIRS,
   ...MACHINE,
   ...OWNERS,
+  ...TIMERS,
   ...REFUSALS,
   ...DETAILS,
   ...ERRORS,

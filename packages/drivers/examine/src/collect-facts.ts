@@ -99,6 +99,7 @@ export class FactCollection {
       since: hasServed(this.run) ? suspectSince(this.run, onset) : this.run.startedAt,
       exit: startError === undefined ? exit : undefined,
       binding: view.owned?.binding,
+      setup: exit && view.owned?.setup,
       hasDaemonised: exit?.code === 0 && view.managed.hasDaemonised === true,
       isService: isService(view.managed.component),
       isJob: view.managed.component.policy.oneShot,

@@ -41,6 +41,7 @@ export interface OwnedView {
   /** By its owner's records, it had run for a while before an exit that came before the first look. */
   readonly hasRunUnseen?: boolean;
   readonly binding?: CauseFacts['binding'];
+  readonly setup?: CauseFacts['setup'];
   /** Returns the mounts that it sees. */
   mounts(): readonly Mount[];
   /** The logs that it holds open, and that the copy leaves out. */

@@ -11,6 +11,8 @@ export interface JournalEntry {
   readonly line: OutputLine;
   /** It is present for systemd's own lines. */
   readonly event?: Omit<ServiceEvent, 'name'>;
+  /** The run that such a line is about. */
+  readonly invocation?: string | undefined;
   /** systemd says here that a start has failed. */
   readonly isFailedStart?: boolean;
   /** That start has failed because of another unit. */
@@ -21,7 +23,7 @@ export interface JournalEntry {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const FIELDS = 'MESSAGE,MESSAGE_ID,UNIT,_PID,_SYSTEMD_UNIT,JOB_TYPE,JOB_RESULT,COMMAND,EXIT_CODE,EXIT_STATUS';
+const FIELDS = 'MESSAGE,MESSAGE_ID,UNIT,_PID,_SYSTEMD_UNIT,JOB_TYPE,JOB_RESULT,COMMAND,EXIT_CODE,EXIT_STATUS,INVOCATION_ID';
 const FORMAT = ['--system', '--quiet', '--all', '--output=json', `--output-fields=${FIELDS}`];
 /** The journal sets `_PID` itself, so no program can pass for systemd. */
 const FROM_SYSTEMD = '_PID=1';
@@ -74,7 +76,8 @@ function parseEntry(json: string): JournalEntry | undefined {
   if (!isFromOwner) return entry;
   const isFailedStart = fields.MESSAGE_ID === START_FAILED;
   const lacksDependency = isFailedStart && fields.JOB_RESULT === 'dependency';
-  return { ...entry, event: eventOf(fields, at), isFailedStart, lacksDependency };
+  const invocation = fields.INVOCATION_ID ? String(fields.INVOCATION_ID) : undefined;
+  return { ...entry, event: eventOf(fields, at), invocation, isFailedStart, lacksDependency };
 }
 
 const parseEntries = (lines: readonly string[]): readonly JournalEntry[] => lines.flatMap((line) => parseEntry(line) ?? []);
@@ -89,6 +92,17 @@ export const mayReadJournal = async (env: Environment): Promise<boolean> => (awa
 /** Returns the last things that systemd has said about a unit since the machine started. */
 export const lastWordsAbout = (env: Environment, unit: string): Promise<readonly JournalEntry[]> =>
   newest(env, 20, ['--boot', FROM_SYSTEMD, `UNIT=${unit}`]);
+
+/** Returns the last things that systemd has said about a unit, in this boot and in earlier ones. */
+export const historyOf = (env: Environment, unit: string, count: number): Promise<readonly JournalEntry[]> =>
+  newest(env, count, [FROM_SYSTEMD, `UNIT=${unit}`]);
+
+/** Returns the last lines of one run. A process that exits at once may be gone before the journal has found out its unit. */
+export async function linesOfInvocation(env: Environment, invocation: string): Promise<readonly string[]> {
+  if (invocation === '') return [];
+  const entries = await newest(env, 20, [`INVOCATION_ID=${invocation}`, '+', `_SYSTEMD_INVOCATION_ID=${invocation}`]);
+  return entries.flatMap(({ line }) => (line.isFromOwner ? [] : line.text));
+}
 
 /** Returns the times of systemd's last restarts of a unit. */
 export const restartTimesOf = async (env: Environment, unit: string): Promise<readonly number[]> =>

@@ -7,7 +7,7 @@ export type OwnerKind = 'unit' | 'container';
 
 /**
  * `restarting` is the owner's pause before it starts the service again. `finished` is a unit that counts as active without a process,
- * such as a completed one-shot. `missing` means that the owner does not know the name.
+ * such as a completed one-shot or a mount. `missing` means that the owner does not know the name.
  */
 export type ServicePhase = 'starting' | 'running' | 'paused' | 'stopping' | 'restarting' | 'finished' | 'down' | 'missing';
 
@@ -16,6 +16,26 @@ export interface ServiceExit {
   readonly code?: number;
   /** For example `SIGKILL`. */
   readonly signal?: string;
+}
+
+/** systemd could not set up the process, so the program has never run. */
+export interface SetupFailure {
+  /** The exit status with which systemd reports that. */
+  readonly status: number;
+  /** `step` is a failure of which nothing more is known than systemd says. */
+  readonly problem:
+    | `no-${'program' | 'interpreter' | 'directory' | 'path' | 'user' | 'group'}`
+    | 'not-executable'
+    | 'line-ends'
+    | 'step';
+  /** The file or the account, or systemd's name for the step. */
+  readonly name: string;
+  /** The words of the system, such as `Permission denied`. */
+  readonly error?: string;
+  /** The settings of the unit that the step applies. */
+  readonly setting?: string;
+  /** What systemd has logged about it. */
+  readonly line?: string;
 }
 
 /** How the last invocation ended. */
@@ -31,6 +51,7 @@ export interface ServiceEnd {
   readonly detail?: string;
   /** The unit because of which systemd has stopped it, or has not started it. Nobody had asked for the stop of either. */
   readonly dependency?: { readonly name: string; readonly hasFailed: boolean };
+  readonly setup?: SetupFailure;
   /** When the owner began to start that invocation, if it has a record of it. In milliseconds since 1970. */
   readonly startedAt?: number;
 }
@@ -49,6 +70,47 @@ export interface LostNamespace {
   readonly holder: string;
   /** True if a restart would bring it into the holder's new namespace. */
   readonly canRejoin: boolean;
+}
+
+export interface JobTimer {
+  readonly name: string;
+  /** `elapsed` is meant to repeat, but has no next run. `inactive` is enabled and should be active, unlike `off`. */
+  readonly state: 'active' | 'elapsed' | 'inactive' | 'failed' | 'off';
+  readonly repeats: boolean;
+  /** By the monotonic clock. */
+  readonly activeSinceMs: number;
+}
+
+export interface JobUnderWay {
+  /** By the monotonic clock. */
+  readonly sinceMs: number;
+  /** Its timer has asked for it, and its start waits for other units. */
+  readonly isQueued: boolean;
+  /** How long its successful runs have taken. */
+  readonly pastMs: readonly number[];
+  /** The time between two runs, if its timers repeat. */
+  readonly periodMs: number | undefined;
+  /** It is no one-shot, so only its past shows that it is meant to end. */
+  readonly mayBeDaemon: boolean;
+}
+
+export interface JobFailure {
+  readonly end: ServiceEnd;
+  readonly invocation: string;
+  /** In milliseconds since 1970. */
+  readonly at: number;
+  /** systemd itself has forgotten it, so nothing tells whether somebody has dismissed it. */
+  readonly isOfJournal?: true;
+}
+
+/** A service that timers start, and that runs to its end. */
+export interface TimedJob {
+  readonly timers: readonly JobTimer[];
+  readonly underWay?: JobUnderWay;
+  /** It has finished and counts as active, so a further start does nothing. */
+  readonly staysActive: boolean;
+  /** The last run that has ended, if it has failed. */
+  readonly failure?: JobFailure;
 }
 
 export interface ServiceState {
@@ -71,16 +133,24 @@ export interface ServiceState {
   /** It is present while a service with a health check runs. */
   readonly health?: ServiceHealth;
   readonly lostNamespace?: LostNamespace;
+  readonly timed?: TimedJob;
+  /** What the settings of a unit that is down say. It is `idle` if it is started on demand, or a condition has skipped it. */
+  readonly expected?: 'running' | 'idle';
+  /** Its unit was written for this machine, and has come with no package. */
+  readonly isLocal?: true;
+  readonly isEnabled?: true;
 }
 
 export interface ListedService {
-  /** `nginx` or `postgresql@15-main` for a unit. `shop/web` for a service of Compose, `shop/web/2` for its second container, `web.1` for a slot of Swarm, else the container's name. */
+  /** `nginx`, `postgresql@15-main` or `srv.mount` for a unit. `shop/web` for a service of Compose, `shop/web/2` for its second container, `web.1` for a slot of Swarm, else the container's name. */
   readonly name: string;
   readonly phase: ServicePhase;
   /** True if the owner's list shows what may be a failure. `read` tells whether it is one. */
   readonly hasFailed: boolean;
-  /** True for an enabled unit that has run and is inactive. It may have failed all the same, because `reset-failed` hides that. */
+  /** True for an enabled unit that is inactive. It may have failed all the same, because `reset-failed` hides that. */
   readonly shouldRun?: boolean;
+  /** It is present if timers start it. It says whether one of them was written for this machine, and whether all will go off. */
+  readonly timer?: { readonly isLocal: boolean; readonly isActive: boolean };
   readonly project?: string;
 }
 

@@ -55,12 +55,21 @@ export async function askSystemd(env: Environment, args: readonly string[]): Pro
   throw new OwnerError(/denied/i.test(stderr) ? 'denied' : 'unreachable', `systemd gave no answer (${stderr.split('\n')[0]})`);
 }
 
-export const unitOf = (name: string): string => (name.endsWith('.service') ? name : `${name}.service`);
-export const nameOf = (unit: string): string => unit.replace(/\.service$/, '');
+const TYPE = /\.(service|socket|timer|path|mount|automount|swap|scope|target|slice|device)$/;
+
+/** A service is named without its type, and any other unit with it. */
+export const typeOf = (name: string): string => TYPE.exec(name)?.[1] ?? 'service';
+export const isService = (name: string): boolean => typeOf(name) === 'service';
+export const unitOf = (name: string): string => (TYPE.test(name) ? name : `${name}.service`);
+
+export function nameOf(unit: string): string {
+  const name = unit.replace(/\.service$/, '');
+  return TYPE.test(name) ? unit : name;
+}
 
 /** A pattern would match several units, and a template makes `systemctl show` fail for the whole batch. */
 export const isUnitName = (name: string): boolean =>
-  /^[\w:.\\-]+(@[\w:.@\\-]+)?$/.test(nameOf(name)) && unitOf(name).length < 256;
+  /^[\w:.\\-]+(@[\w:.@\\-]+)?$/.test(name.replace(TYPE, '')) && unitOf(name).length < 256;
 
 /** Returns the properties of each service. Those of an impossible name are empty. */
 export async function show(
@@ -107,3 +116,22 @@ export const wordsOf = (properties: Properties, key: string): readonly string[] 
   [...textOf(properties, key).matchAll(/"((?:[^"\\]|\\.)*)"|\S+/g)].map(
     ([word, quoted]) => quoted?.replace(/\\(.)/g, (_, character: string) => ESCAPED[character] ?? character) ?? word,
   );
+
+const UNIT_MS: Readonly<Record<string, number>> = {
+  us: 0.001,
+  ms: 1,
+  s: 1000,
+  min: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+  month: 2_629_800_000,
+  y: 31_557_600_000,
+};
+
+/** Reads a span such as `1min 30s`. It is 0 for `infinity`. */
+export const spanMs = (text: string): number =>
+  [...text.matchAll(/([\d.]+)([a-z]+)/g)].reduce((sum, [, count, unit]) => sum + Number(count) * (UNIT_MS[unit!] ?? 0), 0);
+
+/** Reads systemd's monotonic clock. It counts from the boot, stands still in a suspend, and is never set. */
+export const uptimeMs = (): number => Number(process.hrtime.bigint() / 1_000_000n);

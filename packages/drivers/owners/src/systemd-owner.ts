@@ -4,7 +4,7 @@ import { existsSync, readlinkSync, statSync } from 'node:fs';
 import { attempt } from '@reknit/base';
 import { batched } from './batch.js';
 import { asOwnerError, Followers } from './followers.js';
-import { type JournalEntry, JournalFollower, lastWordsAbout, mayReadJournal, outputOf, restartTimesOf } from './journal.js';
+import { type JournalEntry, JournalFollower, mayReadJournal, outputOf, restartTimesOf } from './journal.js';
 import type {
   Lack,
   ListedService,
@@ -18,10 +18,23 @@ import type {
 } from './owner.js';
 import { refuseRestart, refuseStart, stoppedMeanwhile } from './preconditions.js';
 import { cgroupOf } from './service-processes.js';
-import { askSystemd, type Environment, isUnitName, nameOf, type Properties, runTool, show, textOf, unitOf } from './systemctl.js';
-import { dependantsOfUnit, dependencyBehind } from './unit-bindings.js';
+import {
+  type Environment,
+  isService,
+  isUnitName,
+  nameOf,
+  type Properties,
+  runTool,
+  show,
+  textOf,
+  typeOf,
+  unitOf,
+} from './systemctl.js';
+import { dependantsOfUnit } from './unit-bindings.js';
 import { DECLARATION_PROPERTIES, declarationOf } from './unit-declaration.js';
-import { jobsIn, phaseIn, phaseOf, STATE_PROPERTIES, stateOf } from './unit-state.js';
+import { digestOf, listRows, listUnits } from './unit-list.js';
+import { UnitReader } from './unit-reader.js';
+import { phaseOf, STATE_PROPERTIES } from './unit-state.js';
 
 /** systemd keeps a link here for each running unit. Anybody may read them, so a start or a stop shows without the journal too. */
 const INVOCATIONS = '/run/systemd/units';
@@ -39,6 +52,7 @@ interface Following {
   invocationsChangedAt?: number | undefined;
   /** What the last sweep saw of each unit. */
   marks?: ReadonlyMap<string, string>;
+  digest?: string;
 }
 
 export class SystemdOwner implements Owner {
@@ -49,6 +63,7 @@ export class SystemdOwner implements Owner {
   );
   readonly #env: Environment;
   readonly #followers: Followers;
+  readonly #reader: UnitReader;
   /** The unit behind each name. The journal knows `redis` only as `redis-server.service`. */
   readonly #units: Map<string, string> = new Map();
   /** The last state of each followed service. */
@@ -59,6 +74,7 @@ export class SystemdOwner implements Owner {
 
   constructor(env: Environment) {
     this.#env = env;
+    this.#reader = new UnitReader(env, (name) => this.#following?.hasJournal === true && this.#followers.names.includes(name));
     this.#followers = new Followers({
       owner: this,
       onDemand: () => this.#meetDemand(),
@@ -66,16 +82,8 @@ export class SystemdOwner implements Owner {
     });
   }
 
-  async list(): Promise<readonly ListedService[]> {
-    const rows = await this.#listUnits();
-    const wanted = await this.#thatShouldRun(
-      rows.flatMap(([unit, load, active]) => (load === 'loaded' && active === 'inactive' ? unit! : [])),
-    );
-    return rows.flatMap(([unit, load = '', active = '', sub = '']) => {
-      const phase = phaseOf({ load, active, sub });
-      const listed = { name: nameOf(unit!), phase, hasFailed: active === 'failed' };
-      return phase === 'missing' ? [] : [wanted.includes(unit!) ? { ...listed, shouldRun: true } : listed];
-    });
+  list(): Promise<readonly ListedService[]> {
+    return listUnits(this.#env);
   }
 
   async restartsSince(name: string, moment: number): Promise<number | undefined> {
@@ -132,7 +140,7 @@ export class SystemdOwner implements Owner {
   }
 
   async lacks(): Promise<readonly Lack[]> {
-    const error = await this.#listUnits().then(() => undefined, asOwnerError);
+    const error = await listRows(this.#env).then(() => undefined, asOwnerError);
     if (error !== undefined)
       return error.reason === 'absent'
         ? []
@@ -158,19 +166,6 @@ export class SystemdOwner implements Owner {
     return this.#units.get(name) ?? unitOf(name);
   }
 
-  async #listUnits(): Promise<readonly (readonly string[])[]> {
-    const text = await askSystemd(this.#env, ['list-units', '--type=service', '--all', '--plain', '--full', '--no-legend']);
-    return [...text.matchAll(/\S+\.service .*/g)].map(([line]) => line.split(/ +/));
-  }
-
-  /** A one-shot is inactive by design. An instance such as `postgresql@15-main` is enabled only until the next boot. */
-  async #thatShouldRun(inactive: readonly string[]): Promise<readonly string[]> {
-    const all = await show(this.#env, inactive, ['Id', 'Type', 'InvocationID']);
-    const ended = inactive.filter((_, at) => textOf(all[at]!, 'InvocationID') !== '' && textOf(all[at]!, 'Type') !== 'oneshot');
-    const files = await show(this.#env, ended, ['Id', 'UnitFileState']);
-    return ended.filter((_, at) => textOf(files[at]!, 'UnitFileState').startsWith('enabled'));
-  }
-
   async #show(names: readonly string[], properties: readonly string[]): Promise<readonly Properties[]> {
     const units = await show(this.#env, names, properties);
     for (const [index, name] of names.entries()) this.#units.set(name, textOf(units[index]!, 'Id') || unitOf(name));
@@ -179,19 +174,7 @@ export class SystemdOwner implements Owner {
   }
 
   async #readAll(names: readonly string[]): Promise<readonly ServiceState[]> {
-    const units = await this.#show(names, STATE_PROPERTIES);
-    const hasJob = (unit: Properties): boolean => textOf(unit, 'Job') !== '';
-    const jobs = jobsIn(units.some(hasJob) ? await askSystemd(this.#env, ['list-jobs', '--full', '--no-legend']) : '');
-    const states: ServiceState[] = [];
-    for (const [index, unit] of units.entries()) {
-      const [id, phase] = [textOf(unit, 'Id'), phaseIn(unit)];
-      // A job that has ended between the two questions was still pending in this state.
-      const job = hasJob(unit) ? (jobs.get(id) ?? (phase === 'starting' || phase === 'down' ? 'start' : 'stop')) : undefined;
-      const said = phase === 'down' ? await lastWordsAbout(this.#env, id).catch(() => []) : [];
-      const dependency = await dependencyBehind(this.#env, unit, said);
-      states.push(stateOf(names[index]!, unit, job, { said, dependency }));
-    }
-    return states;
+    return await this.#reader.statesOf(names, await this.#show(names, STATE_PROPERTIES));
   }
 
   /** It waits as long as the unit's own time limits allow. The mode `fail` never displaces somebody else's job. */
@@ -208,6 +191,7 @@ export class SystemdOwner implements Owner {
   }
 
   #meetDemand(): void {
+    this.#reader.runs.forgetAllBut(new Set(this.#followers.names.map((name) => this.#unitOf(name))));
     if (this.#followers.isEmpty) {
       this.#following?.journal.close();
       clearInterval(this.#following?.timer);
@@ -234,23 +218,25 @@ export class SystemdOwner implements Owner {
     for (const name of this.#followers.names) {
       const own = ofUnits.get(this.#unitOf(name));
       if (own === undefined) continue;
+      this.#reader.runs.note(this.#unitOf(name), own);
       this.#followers.tellOutput(
         name,
         own.map(({ line }) => line),
       );
       for (const { event } of own) if (event !== undefined) this.#followers.tellEvent({ name, ...event });
     }
-    // A unit that fails before it has an invocation leaves no other trace.
-    if (this.#following !== undefined && entries.some(({ event }) => event?.kind === 'failure'))
-      this.#following.sweptAt = Number.NEGATIVE_INFINITY;
+    // A unit that fails before it has an invocation leaves no other trace, and neither does a timer.
+    const isUnseen = ({ unit, event }: JournalEntry): boolean => event?.kind === 'failure' || typeOf(unit) === 'timer';
+    if (this.#following !== undefined && entries.some(isUnseen)) this.#following.sweptAt = Number.NEGATIVE_INFINITY;
   }
 
   /** Looks at what costs no process, and begins a sweep if that has changed or one is due. */
   #glance(): void {
     const following = this.#following!;
     // Not every step of a job is logged, and the journal may be behind or unreadable.
-    for (const { name, phase, job } of this.#states.values())
-      if (job !== undefined || phase === 'stopping') this.#followers.refresh([name]);
+    // The start of a one-shot lasts as long as its run, which may be hours.
+    for (const { name, phase, job, timed } of this.#states.values())
+      if ((job !== undefined && timed?.underWay === undefined) || phase === 'stopping') this.#followers.refresh([name]);
     // A service may hand over to a new main process without a word, as nginx does when it upgrades itself.
     for (const [name, pid] of this.#seenPids)
       if (!existsSync(`/proc/${pid}`) && this.#seenPids.delete(name)) this.#refreshAfterJournal([name]);
@@ -273,24 +259,33 @@ export class SystemdOwner implements Owner {
   }
 
   async #sweep(following: Following): Promise<void> {
-    const rows = await this.#listUnits();
+    const { rows, enabled } = await listRows(this.#env);
     following.hasJournal ||= await mayReadJournal(this.#env).catch(() => false);
     if (this.#following !== following) return;
     this.#chooseOutput();
     const invocationOf = (unit: string): string | undefined => attempt(() => readlinkSync(`${INVOCATIONS}/invocation:${unit}`));
-    const marks = new Map(rows.map((row) => [row[0]!, `${row} ${invocationOf(row[0]!)}`]));
-    const phases = new Map(rows.map(([unit, load = '', active = '', sub = '']) => [unit!, phaseOf({ load, active, sub })]));
+    const marks = new Map(
+      rows.values().map(({ id, load, active, sub }) => {
+        const invocation = active === 'inactive' || !isService(id) ? '' : invocationOf(id);
+        return [id, `${id} ${load} ${active} ${sub} ${enabled.has(id)} ${invocation}`];
+      }),
+    );
     const before = following.marks;
     following.marks = marks;
     const mayHaveChanged = (name: string): boolean => {
       const [unit, state] = [this.#unitOf(name), this.#states.get(name)];
       if (state === undefined) return false;
-      if (before !== undefined && before.get(unit) !== marks.get(unit)) return true;
+      const own = [unit, ...(state.timed?.timers ?? []).map((timer) => timer.name)];
+      if (before !== undefined && own.some((id) => before.get(id) !== marks.get(id))) return true;
       // A glance misses the handover of a main process that this user cannot see.
       if (state.pid !== undefined && !existsSync(`/proc/${state.pid}`)) return true;
-      return (phases.get(unit) ?? state.phase) !== state.phase || (invocationOf(unit) ?? state.invocation) !== state.invocation;
+      const row = rows.get(unit);
+      return (row !== undefined && phaseOf(row) !== state.phase) || (invocationOf(unit) ?? state.invocation) !== state.invocation;
     };
     this.#refreshAfterJournal(this.#followers.names.filter(mayHaveChanged));
-    if (String([...marks]) !== String([...(before ?? [])])) this.#followers.tellListChange();
+    const jobs = new Set(this.#followers.names.filter((name) => this.#states.get(name)?.timed).map((name) => this.#unitOf(name)));
+    const digest = digestOf({ rows, enabled }, marks, jobs);
+    if (digest !== following.digest) this.#followers.tellListChange();
+    following.digest = digest;
   }
 }

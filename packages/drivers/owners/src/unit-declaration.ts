@@ -4,7 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { attempt, type Variables } from '@reknit/base';
 import { readBytes } from '@reknit/linux/guarded-fs';
 import type { ServiceDeclaration } from './owner.js';
-import { nameOf, type Properties, textOf, wordsOf } from './systemctl.js';
+import { nameOf, type Properties, spanMs, textOf, wordsOf } from './systemctl.js';
 import { phaseIn } from './unit-state.js';
 
 export const DECLARATION_PROPERTIES: readonly string[] = [
@@ -25,15 +25,6 @@ export const DECLARATION_PROPERTIES: readonly string[] = [
 ];
 
 const FILE_BYTES_MAX = 1024 * 1024;
-const UNIT_MS: Readonly<Record<string, number>> = {
-  us: 0.001,
-  ms: 1,
-  s: 1000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 604_800_000,
-};
 
 /** Opening a named pipe would block the agent. */
 function readText(path: string): string | undefined {
@@ -58,10 +49,6 @@ export const splitVariables = (assignments: readonly string[]): Variables =>
   Object.fromEntries(
     assignments.map((text) => [text.split('=', 1)[0]!, text.includes('=') ? text.slice(text.indexOf('=') + 1) : '']),
   );
-
-/** Reads a span such as `1min 30s`. It is 0 for `infinity`. */
-const spanMs = (text: string): number =>
-  [...text.matchAll(/([\d.]+)([a-z]+)/g)].reduce((sum, [, count, unit]) => sum + Number(count) * (UNIT_MS[unit!] ?? 0), 0);
 
 function isAbsent(path: string): boolean {
   try {

@@ -1,10 +1,12 @@
 // Makes the state of a unit from its properties and from what systemd has said about it.
 import { exitOf, type JournalEntry } from './journal.js';
 import type { ServiceEnd, ServiceExit, ServicePhase, ServiceState } from './owner.js';
-import { type Properties, textOf } from './systemctl.js';
+import { SETUP_PROPERTIES } from './setup-failure.js';
+import { isService, type Properties, textOf } from './systemctl.js';
 import { DEPENDENCY_PROPERTIES } from './unit-bindings.js';
+import { PURPOSE_PROPERTIES } from './unit-purpose.js';
 
-const START_COMMANDS = ['ExecStartPre', 'ExecStart', 'ExecStartPost'];
+const START_COMMANDS = ['ExecStartPre', 'ExecStart', 'ExecStartPost', 'ExecMount', 'ExecActivate'];
 
 export const STATE_PROPERTIES: readonly string[] = [
   ...['Id', 'LoadState', 'ActiveState', 'SubState', 'Result', 'Job', 'InvocationID', 'NRestarts', 'MainPID', 'ControlGroup'],
@@ -17,20 +19,28 @@ export const STATE_PROPERTIES: readonly string[] = [
     'StateChangeTimestamp',
     'StateChangeTimestampMonotonic',
   ],
+  ...['AssertResult', 'AssertTimestampMonotonic'],
+  ...PURPOSE_PROPERTIES,
+  ...SETUP_PROPERTIES,
   ...DEPENDENCY_PROPERTIES,
 ];
 
-export function phaseOf({ load, active, sub }: Readonly<Record<'load' | 'active' | 'sub', string>>): ServicePhase {
+export function phaseOf({ id, load, active, sub }: Readonly<Record<'id' | 'load' | 'active' | 'sub', string>>): ServicePhase {
   if (sub.includes('auto-restart')) return 'restarting';
   if (active === 'activating') return 'starting';
   if (active === 'deactivating') return 'stopping';
   if (active === 'failed') return 'down';
   if (active === 'inactive' || active === '') return load === 'not-found' || load === '' ? 'missing' : 'down';
-  return sub === 'exited' ? 'finished' : 'running';
+  return sub === 'exited' || !isService(id) ? 'finished' : 'running';
 }
 
 export const phaseIn = (unit: Properties): ServicePhase =>
-  phaseOf({ load: textOf(unit, 'LoadState'), active: textOf(unit, 'ActiveState'), sub: textOf(unit, 'SubState') });
+  phaseOf({
+    id: textOf(unit, 'Id'),
+    load: textOf(unit, 'LoadState'),
+    active: textOf(unit, 'ActiveState'),
+    sub: textOf(unit, 'SubState'),
+  });
 
 /** A start may fail before there is a main process, as when nginx tests its configuration. */
 function exitIn(unit: Properties): ServiceExit | undefined {
@@ -62,9 +72,16 @@ export interface UnitRecords {
   readonly dependency?: ServiceEnd['dependency'];
 }
 
+/** A start that a condition has skipped is no failure. One that an assertion has refused is, although it leaves no result. */
+function resultOf(unit: Properties): string {
+  if (textOf(unit, 'AssertResult') === 'no' && Number(textOf(unit, 'AssertTimestampMonotonic')) > 0) return 'assert';
+  // A mount that systemd has forgotten, and a target, have no result.
+  return ['exec-condition', ''].includes(textOf(unit, 'Result')) ? 'success' : textOf(unit, 'Result');
+}
+
 function endOf(unit: Properties, { said, dependency }: UnitRecords): ServiceEnd {
   const kinds = said.map(({ event }) => event?.kind);
-  const result = textOf(unit, 'Result');
+  const result = resultOf(unit);
   const start = lastStartIn(said, result);
   const last = said.slice(Math.max(start, 0));
   const startedAt = said[start]?.line.at;

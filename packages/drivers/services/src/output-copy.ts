@@ -13,9 +13,10 @@ const FILES_MAX = 3;
 const PIECE_BYTES: number = 64 * 1024;
 const MARKS_MAX = 256;
 /** These say why systemd could not start the program. Its other lines would pass for the program's errors. */
-const START_ERROR = /Failed (?:at step|to (?:execute|locate|load environment|run|set\b))/;
+const START_ERROR =
+  /Failed (?:at step|to (?:execute|locate|load environment|run|spawn|create|set\b))|Refusing to start|Trigger limit hit/;
 /** The name of the unit would pass for that of the file which is missing. */
-const UNIT_PREFIX = /^\S+\.service: /;
+const UNIT_PREFIX = /^[\w:.@\\-]+\.(?:service|socket|mount|automount|swap|path|timer): /;
 
 /** A link in a container's file system must not lead out of it. */
 export const belowRoot = (path: string): string =>
@@ -58,10 +59,10 @@ export class OutputCopy {
   }
 
   add(lines: readonly Omit<OutputLine, 'cursor'>[]): void {
-    const kept = lines.flatMap((line) => {
-      if (!line.isFromOwner) return line;
-      return START_ERROR.test(line.text) ? { ...line, text: line.text.replace(UNIT_PREFIX, '') } : [];
-    });
+    // The process that systemd has forked for the program writes such lines too, and counts as the program.
+    const kept = lines
+      .filter(({ isFromOwner, text }) => !isFromOwner || START_ERROR.test(text))
+      .map(({ at, text }) => ({ at, text: text.replace(UNIT_PREFIX, '') }));
     if (kept.length === 0) return;
     let { file, offset } = this.#end();
     const marks = kept.map(({ at, text }) => {

@@ -4,7 +4,6 @@ import { type Millis, messageOf } from '@reknit/base';
 import { type Said, say } from '@reknit/base/codes';
 import type { TailPosition } from '@reknit/diagnosis';
 import type { SubjectView } from '@reknit/examine';
-import { hasOwnNamespace, type Mount, readMounts } from '@reknit/linux';
 import type { ActOutcome, Order, OwnerReport, ProcessEnd, Signal } from '@reknit/model';
 import {
   logFilesOf,
@@ -14,28 +13,26 @@ import {
   type ServiceDeclaration,
   type ServiceEvent,
   type ServiceState,
+  type SetupFailure,
 } from '@reknit/owners';
 import type { ManagedInstance } from '@reknit/programs';
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
 import type { Dependants } from './dependants.js';
 import { HealthCheck } from './health-check.js';
 import { type Invocation, Invocations } from './invocations.js';
+import { asLastRun, type Standing } from './job-standing.js';
 import { recentLogsOf } from './known-logs.js';
 import { OutputCopy } from './output-copy.js';
+import { EARLY_LINES_MS, outputBegin, PAST } from './output-span.js';
 import type { ServiceSecrets } from './owned-secrets.js';
 import { OwnerChanges } from './owner-changes.js';
 import { findRisk } from './restart-risk.js';
-import { asDeclaredByOwner, mountsWithoutProcess, networkOf, wiringOf, withSources } from './service-view.js';
+import { asDeclaredByOwner, networkOf, SeenMounts, wiringOf } from './service-view.js';
 import { bindingOf, commandToLook, OWNER_NAMES, pendingMsMax, type ServiceName, standingOf } from './standing.js';
+import { StopClock } from './stop-clock.js';
 
 /** The last lines of a process reach the owner's log a moment after its exit. */
 const LAST_OUTPUT_MS: Millis = 200;
-/** The owner may date those lines this much later than the exit. systemd waits twice as long before it starts the next process. */
-const LATE_LINES_MS: Millis = 50;
-/** A program may write before its owner has recorded the start, and a log may give its times in whole seconds. */
-const EARLY_LINES_MS: Millis = 1000;
-/** At first sight, this much of the past may explain what is wrong. */
-const PAST = { lines: 200, ms: 60_000, fileBytes: 4096 };
 /** An owner that restarts is back within this time. */
 const SILENCE_MS: Millis = 5000;
 /** A service opens its logs while it starts, and seldom later. */
@@ -68,6 +65,8 @@ export class OwnedService {
   readonly #invocations: Invocations;
   readonly #output: OutputCopy;
   readonly #changes: OwnerChanges = new OwnerChanges();
+  readonly #mounts: SeenMounts = new SeenMounts();
+  readonly #stopClock: StopClock = new StopClock();
   /** It differs from the declared one if that is only a shell around one instance. */
   #followed: ServiceName;
   /** What the kernel said of its main process at the last look. */
@@ -79,8 +78,9 @@ export class OwnedService {
   #declaration: ServiceDeclaration | undefined;
   #silence: { readonly error: string; readonly since: number } | undefined;
   #main: ProcessIdentity | undefined;
-  #mounts: readonly Mount[] | undefined;
   #risk: Said | undefined;
+  /** It outlasts the state that has told it, because the owner may be at the next start when that exit is examined. */
+  #setup: SetupFailure | undefined;
   /** The output of every invocation that has ended by this time is in the copy. */
   #heardUntil = 0;
   #findLogsAt = 0;
@@ -103,7 +103,7 @@ export class OwnedService {
     this.#invocations = new Invocations({
       now: () => runtime.clock.wall(),
       mainOf: (state) => this.#mainOf(state),
-      mustRun: () => this.#hasProbe || this.#isCheckedAsServer || options.listens(),
+      mustRun: () => this.#mustRun,
       hasSignalCodes: service.kind === 'container',
     });
     this.#follow();
@@ -116,7 +116,8 @@ export class OwnedService {
     const isProbed = this.#hasProbe || this.#declaration?.hasHealthCheck === true;
     const restartsInSteps = this.service.kind === 'container';
     const { main } = this;
-    return { version: this.#version, invocation, main, isOverdue, isProbed, restartsInSteps, risk: this.#risk, ...standing };
+    const [version, risk, { stoppedMs }] = [this.#version, this.#risk, this.#stopClock];
+    return { version, invocation, main, isOverdue, isProbed, restartsInSteps, risk, stoppedMs, ...standing };
   }
 
   /** Its invocation, if that is the one that the engine watches and it has not ended. */
@@ -185,7 +186,7 @@ export class OwnedService {
     this.#risk = undefined;
     this.#processState = 'running';
     this.#tellEnd();
-    return this.#output.positionAfter(this.#outputBegin(watched));
+    return this.#output.positionAfter(outputBegin(watched, this.#state?.timed === undefined ? 'service' : 'job', this.#now));
   }
 
   unwatch(): void {
@@ -264,9 +265,11 @@ export class OwnedService {
         wiring: wiringOf(this.#followed, declaration),
         account: declaration?.account,
         binding: this.#state && bindingOf(this.#followed, this.#state),
+        setup: this.#setup?.status === this.watched?.end?.exit?.code ? this.#setup : undefined,
         hasRunUnseen: this.#hasRunUnseen,
-        mounts: () => this.#readMounts(pid),
         otherLogs: this.#output.uncopied,
+        mounts: () =>
+          this.#mounts.read(this.#followed, this.#declaration, pid, this.#now - (this.watched?.since ?? 0) > LASTING_MS),
         changes: this.#changes.recent,
         healthCheck: declaration?.hasHealthCheck ? () => this.health.asked(this.#options.stamp()) : undefined,
       },
@@ -295,6 +298,13 @@ export class OwnedService {
     return hasHealthCheck && (isRestartedByOwner || this.health.hasPassed);
   }
 
+  /** A service that a socket starts on demand listens too, and exits when it is idle. */
+  get #mustRun(): boolean {
+    const { managed, listens } = this.#options;
+    if (this.#hasProbe || this.#isCheckedAsServer || managed().component.policy.mustRun) return true;
+    return this.#state?.expected === undefined ? listens() : this.#state.expected === 'running';
+  }
+
   /** An invocation that was found after its end is dated by that end. */
   get #hasRunUnseen(): boolean {
     const { since = 0, end } = this.watched ?? {};
@@ -305,14 +315,7 @@ export class OwnedService {
     return this.#silence !== undefined && this.#now - this.#silence.since >= SILENCE_MS;
   }
 
-  #outputBegin({ after, since, end }: Invocation): number {
-    const startedAt = end?.startedAt;
-    // The end of the one before may be dated by when it was noticed, and a start can have failed by then.
-    if (after !== undefined) return Math.min(after + LATE_LINES_MS, (startedAt ?? Number.POSITIVE_INFINITY) - 1);
-    return Math.max((end === undefined ? this.#now : since) - PAST.ms, (startedAt ?? 0) - EARLY_LINES_MS);
-  }
-
-  #standing(): Pick<OwnerReport, 'state' | 'reason' | 'next'> {
+  #standing(): Standing {
     const { kind, name } = this.#followed;
     const next = commandToLook(this.#followed);
     const instances = this.#declaration?.instances ?? [];
@@ -361,9 +364,10 @@ export class OwnedService {
     return this.#queue;
   }
 
-  #receive(state: ServiceState): Promise<void> {
+  #receive(told: ServiceState): Promise<void> {
     return this.#inTurn(async () => {
       const before = this.#state;
+      const state = this.#forEngine(told);
       if (this.#declaration === undefined || state.invocation !== before?.invocation) await this.#readDeclaration();
       const [only, second] = this.#declaration?.instances ?? [];
       if (only !== undefined && second === undefined) return this.#followInstead(only);
@@ -381,6 +385,11 @@ export class OwnedService {
     });
   }
 
+  /** What is probed is meant to serve, whatever starts it. */
+  #forEngine({ timed, ...told }: ServiceState): ServiceState {
+    return timed === undefined || this.#hasProbe ? told : asLastRun({ ...told, timed }, this.#state);
+  }
+
   #noteEvent(event: ServiceEvent): void {
     this.#invocations.noteEvent(event);
     if (event.isSuccess || ['exit', 'failure', 'stop'].includes(event.kind))
@@ -389,6 +398,7 @@ export class OwnedService {
 
   #noteInvocation(state: ServiceState): void {
     const before = this.#invocations.latest;
+    if (state.end !== undefined) this.#setup = state.end.setup;
     this.#invocations.noteState(state);
     const { living, latest } = this.#invocations;
     if (living !== undefined && living !== before) void this.#findLogs(living);
@@ -456,18 +466,9 @@ export class OwnedService {
     return pid === undefined ? undefined : this.#options.runtime.processes.identify(pid);
   }
 
-  #readMounts(pid: number | undefined): readonly Mount[] {
-    const seen = hasOwnNamespace(pid, 'mnt') ? readMounts(pid) : [];
-    if (seen.length > 0) this.#mounts = seen;
-    // The root of a process that is about to exit would be gone in the middle of an examination.
-    const isLasting = this.#now - (this.watched?.since ?? 0) > LASTING_MS;
-    if (seen.length > 0 && (isLasting || this.service.kind === 'unit')) return seen;
-    if (seen.length > 0) return withSources(seen, this.#declaration?.mounts ?? []);
-    return mountsWithoutProcess(this.#followed, this.#declaration?.mounts ?? [], this.#mounts);
-  }
-
   #changed(): void {
     this.#version++;
+    this.#stopClock.note(this.#standing().state, this.#state, this.#now);
     this.#tellEnd();
     this.#onChange?.();
   }

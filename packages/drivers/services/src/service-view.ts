@@ -2,7 +2,7 @@
 import { portOf } from '@reknit/diagnosis/causes';
 import type { ExaminedInstance, OwnNetwork, Wiring } from '@reknit/examine';
 import { isWildcard, machineId, reachedAt } from '@reknit/examine';
-import { type Mount, mountOf, readMounts } from '@reknit/linux';
+import { hasOwnNamespace, type Mount, mountOf, readMounts } from '@reknit/linux';
 import type { ServiceDeclaration } from '@reknit/owners';
 import type { ServiceName } from './standing.js';
 
@@ -40,7 +40,7 @@ export function asDeclaredByOwner(
  * Returns its mounts while none of its processes can be looked at. Of a container, only what this machine has lent it can be reached.
  * @param last the table of its last process, because a mount that is missing from the next one would count as lost
  */
-export function mountsWithoutProcess(
+function mountsWithoutProcess(
   { kind }: ServiceName,
   lent: ServiceDeclaration['mounts'],
   last: readonly Mount[] | undefined,
@@ -57,7 +57,7 @@ export function mountsWithoutProcess(
 }
 
 /** Makes what this machine has lent to a container reachable without its process. */
-export const withSources = (mounts: readonly Mount[], lent: ServiceDeclaration['mounts']): readonly Mount[] =>
+const withSources = (mounts: readonly Mount[], lent: ServiceDeclaration['mounts']): readonly Mount[] =>
   mounts.map((mount) => {
     const source = lent.find(({ target }) => target === mount.path)?.source;
     return source === undefined ? mount : { ...mount, source };
@@ -71,6 +71,24 @@ export const wiringOf = ({ kind, name }: ServiceName, declaration: ServiceDeclar
   aliases: declaration?.aliases ?? [],
   publishedPorts: declaration?.ports.flatMap(({ published }) => published?.port ?? []) ?? [],
 });
+
+/** The mounts that a service sees. It remembers those of its last process. */
+export class SeenMounts {
+  #last: readonly Mount[] | undefined;
+
+  /** @param isLasting false if the process may be about to exit, so that its root would be gone in the middle of an examination */
+  read(
+    service: ServiceName,
+    declaration: ServiceDeclaration | undefined,
+    pid: number | undefined,
+    isLasting: boolean,
+  ): readonly Mount[] {
+    const [seen, lent] = [hasOwnNamespace(pid, 'mnt') ? readMounts(pid) : [], declaration?.mounts ?? []];
+    if (seen.length === 0) return mountsWithoutProcess(service, lent, this.#last);
+    this.#last = seen;
+    return isLasting || service.kind === 'unit' ? seen : withSources(seen, lent);
+  }
+}
 
 /** @param declaration with the addresses that it had last */
 export function networkOf(declaration: ServiceDeclaration, pid: number | undefined): OwnNetwork {

@@ -3,10 +3,21 @@ import { type Millis, shellWord } from '@reknit/base';
 import { type Message, say } from '@reknit/base/codes';
 import type { CauseFacts } from '@reknit/diagnosis/causes';
 import type { ProcessComponent } from '@reknit/kinds';
-import { type OwnerReport, type OwnerState, sayExit } from '@reknit/model';
-import type { OwnerKind, ServiceDeclaration, ServiceEnd, ServiceState } from '@reknit/owners';
+import { type OwnerState, sayExit } from '@reknit/model';
+import {
+  componentNameOf,
+  isService,
+  type OwnerKind,
+  type ServiceDeclaration,
+  type ServiceEnd,
+  type ServiceState,
+  uptimeMs,
+} from '@reknit/owners';
 import type { Invocations } from './invocations.js';
+import { type Standing, standingOfJob } from './job-standing.js';
 
+/** No client turns to a unit of these types. */
+const IN_BACKGROUND = /\.(?:timer|path|swap|scope|target)$/;
 /** This applies where the owner itself would wait for ever. */
 const PENDING_MS_DEFAULT: Millis = 90_000;
 
@@ -45,7 +56,10 @@ export function bindingOf(service: ServiceName, state: ServiceState): CauseFacts
   const { dependency } = state.end ?? {};
   if (dependency !== undefined) {
     const { name, hasFailed } = dependency;
-    return { kind: hasFailed ? 'unit-failed' : 'unit-ended', name, command: commandForOutput({ ...service, name }, state) };
+    // No file can declare a mount or a socket, so it has the name that a watch gives it.
+    const component = hasFailed && !isService(name) ? componentNameOf({ kind: 'unit', name }, [], new Set()) : undefined;
+    const command = commandForOutput({ ...service, name }, state);
+    return { kind: hasFailed ? 'unit-failed' : 'unit-ended', name, command, ...(component && { component }) };
   }
   if (state.lostNamespace === undefined) return undefined;
   const { namespace, holder: name, canRejoin } = state.lostNamespace;
@@ -66,13 +80,19 @@ function nextCommand(service: ServiceName, state: ServiceState, standing: OwnerS
 export const pendingMsMax = (declaration: ServiceDeclaration | undefined): Millis =>
   (declaration?.startTimeoutMs ?? PENDING_MS_DEFAULT) + (declaration?.stopTimeoutMs ?? PENDING_MS_DEFAULT);
 
-export function standingOf(
-  service: ServiceName,
-  state: ServiceState,
-  invocations: Invocations,
-): Pick<OwnerReport, 'state' | 'reason' | 'next'> {
+export function standingOf(service: ServiceName, state: ServiceState, invocations: Invocations): Standing {
+  const { timed, end, expected, invocation } = state;
+  if (timed !== undefined) return standingOfJob(service.name, timed, uptimeMs(), end && sayJobsEnd(end, invocations));
   const [kind, reason] = judge(service, state, invocations);
-  return { state: kind, reason, next: nextCommand(service, state, kind) };
+  const wasNeverStarted = kind === 'stopped' && expected === 'running' && end?.reason === 'unknown' && invocation === undefined;
+  const isBackground = wasNeverStarted || (service.kind === 'unit' && IN_BACKGROUND.test(service.name));
+  return {
+    state: kind,
+    reason,
+    next: nextCommand(service, state, kind),
+    ...(wasNeverStarted && { failure: say('owner.never-started') }),
+    ...(isBackground && { isBackground }),
+  };
 }
 
 function judge({ kind, name }: ServiceName, state: ServiceState, invocations: Invocations): readonly [OwnerState, Message] {
@@ -86,6 +106,9 @@ function judge({ kind, name }: ServiceName, state: ServiceState, invocations: In
   if (phase === 'starting' || job === 'start') return ['pending', say('owner.starting', { owner })];
   if (job === 'reload') return ['pending', say('owner.reloading', { owner })];
   if (phase === 'running') return ['running', say('owner.running', { owner })];
+  if (phase === 'finished' && kind === 'unit' && !isService(name)) return ['finished', say('owner.active')];
+  if (state.expected === 'idle' && end !== undefined && end.reason !== 'request' && !invocations.isFailure(end, phase))
+    return ['finished', say('owner.idle')];
   if (end?.reason === 'request') return ['stopped', say('owner.stopped', { owner })];
   if (end?.reason === 'unknown') return ['stopped', say('owner.not-running', { owner })];
   if (end === undefined || !invocations.isFailure(end, phase)) return ['finished', say('owner.finished')];
@@ -94,10 +117,19 @@ function judge({ kind, name }: ServiceName, state: ServiceState, invocations: In
 
 function sayFailure(owner: string, end: ServiceEnd, invocations: Invocations): Message {
   if (end.dependency !== undefined) return say('owner.needs-unit', { owner, name: end.dependency.name });
-  const status = invocations.exitOf(end.exit, end.isOutOfMemory);
-  const isPlain = end.detail === undefined || ['exit-code', 'signal', 'oom-kill'].includes(end.detail);
   // The unit counts as failed if its own stop command then finds nothing to stop, as that of PostgreSQL does.
-  if (isPlain && status?.code === 0 && !end.isOutOfMemory) return say('owner.exited-cleanly', { owner });
-  const exit = isPlain ? sayExit(status) : status === undefined ? end.detail : `${sayExit(status).text} (${end.detail})`;
-  return say('owner.failed', { owner, exit });
+  if (isPlain(end) && end.exit?.code === 0 && !end.isOutOfMemory) return say('owner.exited-cleanly', { owner });
+  return say('owner.failed', { owner, exit: sayEnd(end, invocations) });
 }
+
+const isPlain = ({ detail = 'exit-code' }: ServiceEnd): boolean => ['exit-code', 'signal', 'oom-kill'].includes(detail);
+
+function sayEnd(end: ServiceEnd, invocations: Invocations): Message | string {
+  const status = invocations.exitOf(end.exit, end.isOutOfMemory);
+  return isPlain(end) ? sayExit(status) : status === undefined ? end.detail! : `${sayExit(status).text} (${end.detail})`;
+}
+
+const sayJobsEnd = (end: ServiceEnd, invocations: Invocations): Message | string =>
+  end.dependency === undefined
+    ? sayEnd(end, invocations)
+    : say('owner.needs-unit', { owner: OWNER_NAMES.unit, name: end.dependency.name });

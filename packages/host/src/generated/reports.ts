@@ -72,6 +72,7 @@ export const SUBJECT_REPORT = v.object({
   keepsCrashing: v.optional(v.boolean()),
   isLasting: v.optional(v.boolean()),
   isOwned: v.optional(v.boolean()),
+  isBackground: v.optional(v.boolean()),
   isUnprobed: v.optional(v.boolean()),
   isUnknown: v.optional(v.boolean()),
   isUnconfirmed: v.optional(v.boolean()),

@@ -5,6 +5,7 @@ import {
   createOwners,
   discover,
   type FoundService,
+  isService,
   listenersSeenBy,
   listeningPortsOf,
   type Owners,
@@ -47,7 +48,9 @@ export async function declarationText(
   const discovery = await discover(owners, readFound(dataDir).services);
   const lacks = await lacksOf(owners, discovery);
   requireOwner(discovery, lacks);
-  const services = discovery.services.filter((each) => !isIgnoredService(watch, each));
+  // A file declares only what runs a program, and no mount or socket.
+  const isDeclarable = ({ kind, name }: FoundService): boolean => kind !== 'unit' || isService(name);
+  const services = discovery.services.filter((each) => isDeclarable(each) && !isIgnoredService(watch, each));
   const listeners = listenersSeenBy('self');
   const entryOf = async ({ kind, name, component }: FoundService): Promise<Entry> => {
     const [state, declared] = await Promise.all([owners[kind].read(name), owners[kind].declaration(name)]);

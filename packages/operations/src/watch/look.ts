@@ -1,5 +1,6 @@
 // One look at the units and containers of this machine: which are broken now, and why. It changes nothing, and connects only to ask for a certificate.
 
+import { means } from '@reknit/base/codes';
 import { conditionsOfMachine, type HealthCondition, judgeSubject, type SubjectFacts } from '@reknit/health';
 import { componentFor, isIgnoredService, machineSettingsOf } from '@reknit/host/agent';
 import type { Examination, RootCause } from '@reknit/model';
@@ -58,7 +59,8 @@ const ANSWER_MS = 30_000;
 /** A look may meet a crash loop in the moment in which it runs. */
 const LOOP = { restarts: 3, withinMinutes: 5, upMsMax: 30_000 };
 
-const mayBeLooping = ({ phase, restarts, since = 0 }: ServiceState): boolean =>
+const mayBeLooping = ({ phase, restarts, since = 0, timed }: ServiceState): boolean =>
+  timed === undefined &&
   restarts >= LOOP.restarts &&
   (phase === 'restarting' || ((phase === 'running' || phase === 'starting') && Date.now() - since < LOOP.upMsMax));
 
@@ -76,6 +78,7 @@ function isSuspect(state: ServiceState, { processes }: Runtime): boolean {
   const isFrozen = main !== undefined && processes.state(main) === 'stopped';
   return (
     state.phase !== 'running' ||
+    state.timed !== undefined ||
     state.health?.status === 'unhealthy' ||
     state.lostNamespace !== undefined ||
     isFrozen ||
@@ -89,6 +92,7 @@ function wordsFor(facts: SubjectFacts): Pick<LookedService, 'state' | 'reason'> 
   const text = facts.detail?.text ?? reason?.text ?? 'it has finished';
   if (state === 'running' || state === 'degraded')
     return facts.isProbed ? { state: 'healthy', reason: 'by its own health check' } : { state: 'running', reason: 'not probed' };
+  if (means(facts.detail, 'job.runs')) return { state: 'running', reason: text };
   if (state === 'down') return { state: facts.phase === 'living' ? 'failing' : 'down', reason: text };
   return { state: state === 'starting' ? 'changing' : state === 'unknown' ? state : 'stopped', reason: text };
 }
@@ -150,7 +154,7 @@ export async function lookAtMachine(
       ...service,
       ...verdict,
       ...(waiting && { waiting: waiting.text }),
-      since: verdict.state === 'failing' ? undefined : state.since,
+      since: verdict.state === 'failing' ? undefined : (state.timed?.failure?.at ?? state.since),
       ...(isBroken(verdict) && details),
     };
   });

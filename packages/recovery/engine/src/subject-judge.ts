@@ -81,6 +81,7 @@ export class SubjectJudge {
     return {
       detail: whyLeftDown(this.#host, supervisor, restraints),
       owner: view.policy.isOwned && view.owner(),
+      mustRun: view.policy.mustRun,
       isRetired: state.kind === 'parked' && view.retired() !== undefined,
       stop: stopOf(this.#host, supervisor, view),
       isMoving: places.planned?.isEndingInOrder(subject),

@@ -131,6 +131,8 @@ export interface Policy {
   readonly isOwned?: true;
   /** It is a proxy or a sentinel that Reknit adds on every host, for the clients on that host. */
   readonly isFront?: true;
+  /** It is started once its owner has given it up, and paged if it stays stopped on request for this long. */
+  readonly mustRun?: { readonly pageAfterMs: Millis };
   /** Names its declaration. It moves only to a host that states the same digest, or none. */
   readonly digest?: string;
 }

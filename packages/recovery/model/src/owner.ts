@@ -8,7 +8,7 @@ import type { Mender } from './incident.js';
 /**
  * - `pending`: the owner has a job or a restart under way.
  * - `stopped`: it is down, and nothing shows that it should run.
- * - `finished`: it has done its work.
+ * - `finished`: it has done its work, or needs no process now. A timer's job has this state while it runs too.
  * - `failed`: it is down by a failure, and the owner does not start it again.
  * - `missing`: the owner knows no such service.
  * - `unknown`: the owner does not answer.
@@ -26,6 +26,12 @@ export interface OwnerReport {
   readonly main?: ProcessIdentity | undefined;
   /** The owner has been at it for longer than its own time limit. */
   readonly isOverdue?: boolean;
+  /** What is wrong although no run of it has failed, such as a job that hangs. */
+  readonly failure?: Said | undefined;
+  /** No client turns to it: it is a timer's job, a unit such as a swap, or a service that has never been started. */
+  readonly isBackground?: true;
+  /** For how long it has been stopped, or gone. */
+  readonly stoppedMs?: Millis | undefined;
   /** Why a restart must be approved in every mode while the service still answers. */
   readonly risk?: Said | undefined;
   /** The agent ends the process, and the owner starts the next one. So a restart may leave it down. */

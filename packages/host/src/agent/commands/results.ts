@@ -112,6 +112,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   outage: mark('the store or a service serves nobody'),
   refusesWrites: mark('the store, a keyspace or a database serves reads, but refuses writes'),
   expected: mark('nobody is paged: a maintenance, a graceful stop or a start'),
+  isBackground: mark('it is down, but no client turns to it, as with the job of a timer'),
   isStopped: mark('every instance was stopped on request'),
   causedBy: v.optional(text('the id of the condition that explains this one')),
   rootCause: v.optional(ROOT_CAUSE),

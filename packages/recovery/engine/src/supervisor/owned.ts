@@ -3,10 +3,11 @@
 //
 // The journal never keeps a process for it, because commands and older versions end what they find there.
 
+import { backOffMs } from '@reknit/base';
 import { means, say, type Wording } from '@reknit/base/codes';
 import type { ActOutcome, Diagnosis, Incident, OwnerReport, ProcessEnd, StepRun } from '@reknit/model';
 import { EXITS_MAX, type ExitStatus, type Halt, sayExit, withLastWords } from '@reknit/model';
-import { planFor, reasonOf, underWay } from '@reknit/repair';
+import { planFor, reasonOf, reasonsBut, spend, underWay } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
 import { type Down, type Patient, patientOf, processOf } from './contract.js';
 import { acted } from './driver-actions.js';
@@ -19,6 +20,8 @@ import type { Step } from './step.js';
 
 /** Nobody hears of an agent before all its subjects are looked for, so an owner that hangs is not awaited for longer. */
 const FIRST_REPORT_MS = 5000;
+/** The pause between two starts of a service that must run. Each start lifts its owner's own limit, and so may be a burst of them. */
+const START_AGAIN = { first: 10_000, max: 300_000 };
 
 export function begin(step: Step, left: Incident | undefined): void {
   if (left !== undefined) record.resume(step, left);
@@ -119,7 +122,9 @@ function failed(step: Step, report: OwnerReport): void {
     const [first] = gate.ask(step, state.heldStep.wanted);
     return first?.kind === state.heldStep.firstReason ? starts.lookAgain(step, state) : repair.goOn(step);
   }
-  if (handedOver !== undefined && (memory.halt !== undefined || isOnlyObserved(step)))
+  if (handedOver?.phase.kind === 'escalated' && memory.halt !== undefined && mayStartAgain(step))
+    step.journal({ kind: 'halt', subject: step.subject, halt: null });
+  else if (handedOver !== undefined && (memory.halt !== undefined || isOnlyObserved(step)))
     return starts.halt(step, memory.halt ?? { at: step.now, reason: report.reason.text });
   const patient = patientOf((open ?? handedOver)?.patient ?? {});
   if (open === undefined || open.phase.kind === 'suspected')
@@ -132,13 +137,27 @@ function failed(step: Step, report: OwnerReport): void {
 
 const isOnlyObserved = (step: Step): boolean => reasonOf(step.whyNot('restart', {}, 'engine'), 'observe') !== undefined;
 
-/** `whyNot` asks for an approval of this plan in every mode. A start that has failed is not offered again. */
+const isInPause = ({ memory: { budget }, now }: Step): boolean =>
+  budget.restarts > 0 && Math.abs(now - budget.lastAt) < backOffMs(START_AGAIN, budget.restarts - 1);
+
+/** The cause may pass, so the starts of a service that must run go on after its page. Each has an incident of its own. */
+const mayStartAgain = (step: Step): boolean =>
+  step.policy.mustRun !== undefined &&
+  !isInPause(step) &&
+  starts.whyNoRetry(step) === undefined &&
+  reasonsBut(step.whyNot('restart', {}, 'engine'), 'restart-budget').length === 0;
+
+/** Unless it must run, `whyNot` asks for an approval of this plan in every mode. A start that has failed is not offered again. */
 function offerStart(step: Step, { reason }: OwnerReport): void {
   const { subject, policy, incident } = step;
   record.endRun(step, 'failed', reason);
   const wasTried = incident.runs.some(({ process, outcome }) => process === undefined && outcome !== 'interrupted');
   const isDeclaredOut = policy.ladder?.flat().includes('restart') === false;
   if (wasTried || isDeclaredOut || incident.request !== undefined || isOnlyObserved(step)) return giveUp(step, reason);
+  if (policy.mustRun !== undefined) {
+    if (isInPause(step) || starts.whyNoRetry(step) !== undefined) return giveUp(step, reason);
+    step.journal({ kind: 'budget', subject, budget: spend(step.memory.budget, step.now) });
+  }
   record.planned(step, planFor({ subject, policy, ladder: [['restart'], ['page']] }));
   repair.goOn(step);
 }

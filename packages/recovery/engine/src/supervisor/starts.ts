@@ -241,9 +241,10 @@ export function lookAgain(step: Step, state: Down): void {
   step.send({ kind: 'identify', for: 'down' }, ['state'], leftMs > 0 ? Math.min(leftMs, LOOK_EVERY_MS) : LOOK_EVERY_MS);
 }
 
-/** An owner tells of each start, so only a step that is held back needs regular looks. */
-function awaitOwner(step: Step, { heldStep }: Down, { version, invocation }: OwnerReport): void {
-  const withinMs = invocation !== undefined ? 0 : heldStep === undefined ? RETRY_CAP_MS : LOOK_EVERY_MS;
+/** An owner tells of each start, so only a step that is held back and a start that will be tried again need regular looks. */
+function awaitOwner(step: Step, { kind, heldStep }: Down, { version, invocation }: OwnerReport): void {
+  const mayAct = heldStep !== undefined || (kind === 'halted' && step.policy.mustRun !== undefined);
+  const withinMs = invocation !== undefined ? 0 : mayAct ? LOOK_EVERY_MS : RETRY_CAP_MS;
   step.send({ kind: 'await-owner', version, withinMs }, ['state']);
 }
 
@@ -368,7 +369,7 @@ export function mayRetry(step: Step): boolean {
 const isJobThatHasFinished = ({ policy, memory }: Step): boolean => policy.oneShot === true && memory.hasFinished;
 
 /** Returns undefined if the subject's policy allows another automatic start. */
-function whyNoRetry(step: Step): Said | undefined {
+export function whyNoRetry(step: Step): Said | undefined {
   const { ladder, budget, restart } = step.policy;
   if (ladder !== undefined && !ladder.flat().includes('restart')) return say('restraint.no-restart-step');
   if (budget === undefined && restart !== 'never' && !isJobThatHasFinished(step)) return undefined;

@@ -1,5 +1,5 @@
 // The condition of each component, over its instances on all hosts.
-import { joined, type Message, means, say, type Wording } from '@reknit/base/codes';
+import { joined, type Message, means, type Said, say, type Wording } from '@reknit/base/codes';
 import { conditionOf, type HealthCondition, type Judgement, STORE_ID } from './condition.js';
 import { type HealthEvidence, type HostEvidence, isInMaintenance, isReporting } from './evidence.js';
 import { withRoles } from './roles.js';
@@ -94,6 +94,7 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
   const leading = [...unexpected, ...unwell.filter(({ isExpected }) => isExpected)];
   const first = leading.find(({ next }) => next !== undefined);
   const isJob = instances.some((each) => each.isJob === true);
+  const isBackground = instances.every((each) => each.isBackground === true);
   // An instance that the store has not given to this host may run on one that has never reported.
   const mayRunElsewhere = ({ needs }: KnownSubject): boolean =>
     needs.includes(STORE_ID) && hosts.some(({ state }) => state === 'unknown');
@@ -116,7 +117,8 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
     since: onsetOf(unwell, serving === 0),
     next: commandForAll(instances) ?? first?.next,
     nextOn: first?.nextOn,
-    outage: serving === 0 && !isJob,
+    outage: serving === 0 && !isJob && !isBackground,
+    isBackground,
     failsClients: unexpected.some(({ clients }) => stateByClients(clients) !== undefined),
     expected: unexpected.length === 0,
     isStopped: unexpected.length === 0 && instances.every((each) => each.state === 'stopped'),
@@ -125,14 +127,16 @@ function judgeComponent(instances: readonly KnownSubject[], hosts: readonly Heal
   };
 }
 
-function describeWell(instances: readonly KnownSubject[], count: Message, hasFleet: boolean): Message {
+function describeWell(instances: readonly KnownSubject[], count: Message, hasFleet: boolean): Said {
   const logging = instances.filter(({ reason }) => means(reason, 'instance.logs-errors'));
   if (logging.length > 0)
     return say('component.logs-errors', { reason: joined([count, ...describeInstances(logging, hasFleet)]) });
   const unprobed = instances.filter(({ isUnprobed }) => isUnprobed);
   if (unprobed.length > 0)
     return say(unprobed.every(({ clients }) => clients === 'serves') ? 'component.serving' : 'component.unprobed');
-  return instances.some(({ state }) => serves(state)) ? say('component.ok', { reason: count }) : say('component.finished');
+  if (instances.some(({ state }) => serves(state))) return say('component.ok', { reason: count });
+  const { isOwned, reason } = instances[0]!;
+  return isOwned && typeof reason !== 'string' ? reason : say('component.finished');
 }
 
 /** A component is degraded from its first failure on, and is down only from its last. */

@@ -46,6 +46,8 @@ export interface HealthCondition extends Coded {
   readonly outage?: true;
   /** The store, a keyspace or a database serves reads, but refuses writes. */
   readonly refusesWrites?: true;
+  /** It is down, but no client turns to it, as with the job of a timer. */
+  readonly isBackground?: true;
   /** Nobody is paged for it: a maintenance, an orderly stop, or a start within its limit. */
   readonly expected?: true;
   /** Every instance was stopped on request, so people read `stopped` in the place of `down`. */
@@ -179,6 +181,7 @@ export interface Judgement {
   readonly outage?: boolean | undefined;
   readonly refusesWrites?: boolean | undefined;
   readonly failsClients?: boolean | undefined;
+  readonly isBackground?: boolean | undefined;
   readonly expected?: boolean | undefined;
   readonly isStopped?: boolean | undefined;
   readonly causedBy?: string | undefined;
@@ -208,6 +211,7 @@ export function conditionOf(kind: ConditionKind, name: string, judgement: Judgem
     ...(refusesWrites === true ? { refusesWrites } : {}),
     ...(judgement.failsClients === true && { failsClients: true }),
     ...(expected === true && state !== 'ok' ? { expected } : {}),
+    ...(judgement.isBackground === true && state !== 'ok' && { isBackground: true }),
     ...(judgement.isStopped === true && state === 'down' && { isStopped: true }),
     ...(causedBy === undefined ? {} : { causedBy }),
     ...(roles === undefined ? {} : { roles }),

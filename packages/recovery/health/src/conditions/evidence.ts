@@ -57,6 +57,8 @@ export interface SubjectReport {
   readonly isLasting?: boolean | undefined;
   /** systemd or Docker runs it. */
   readonly isOwned?: boolean | undefined;
+  /** No client turns to it, so its failure is no outage. */
+  readonly isBackground?: boolean | undefined;
   /** Its owner runs it, and it has neither a probe nor a health check. */
   readonly isUnprobed?: boolean | undefined;
   /** Its owner does not answer, so nobody knows whether it runs. */

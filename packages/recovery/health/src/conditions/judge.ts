@@ -3,10 +3,19 @@
 //
 // The first rule that applies decides. A process is not enough: it serves only while its probes pass.
 import type { Millis } from '@reknit/base';
-import { codeAndValues, joined, say, type Wording, withCode } from '@reknit/base/codes';
+import { codeAndValues, joined, means, say, type Wording, withCode } from '@reknit/base/codes';
 import { breached, classOf } from '@reknit/diagnosis';
 import type { Incident, StateName } from '@reknit/model';
-import { badAmong, formatSeconds, isFailingProbe, lastWordsOf, type Signal, saySignal, withLastWords } from '@reknit/model';
+import {
+  badAmong,
+  describeAge,
+  formatSeconds,
+  isFailingProbe,
+  lastWordsOf,
+  type Signal,
+  saySignal,
+  withLastWords,
+} from '@reknit/model';
 import { reasonOf } from '@reknit/repair';
 import type { Problem, SubjectReport } from './evidence.js';
 import { recurringCrashes } from './recurring-crashes.js';
@@ -22,7 +31,16 @@ const SAME_LOOK_MS: Millis = 5000;
 /** What the conditions need beside the state, to join it with those of other subjects. */
 type Details = Pick<
   SubjectReport,
-  'needs' | 'placedOn' | 'isStranded' | 'refusesWrites' | 'fullKeyspaces' | 'rootCause' | 'facts' | 'keepsCrashing' | 'isLasting'
+  | 'needs'
+  | 'isBackground'
+  | 'placedOn'
+  | 'isStranded'
+  | 'refusesWrites'
+  | 'fullKeyspaces'
+  | 'rootCause'
+  | 'facts'
+  | 'keepsCrashing'
+  | 'isLasting'
 >;
 
 export interface SubjectJudgement {
@@ -39,17 +57,18 @@ export function judgeSubject(facts: SubjectFacts): SubjectJudgement {
   const { state, reason, onset, clients, ownState, ...details } = withClients(withDefect(rule(facts), facts), facts);
   const isAbsent = !serves(state) && state !== 'finished' && state !== 'elsewhere' && state !== 'removed';
   const refusesWrites = details.refusesWrites === true || details.fullKeyspaces !== undefined;
+  const isBackground = facts.owner?.isBackground === true;
   const [restraint] = (facts.incident ?? facts.handedOver) === undefined ? [] : (facts.restraints ?? []);
   const health = {
     state,
     ...(reason && { reason }),
     since: sinceOf(state, onset, facts),
-    affectsUsers: facts.isJob !== true && (isAbsent || refusesWrites || ownState !== undefined),
+    affectsUsers: facts.isJob !== true && !isBackground && (isAbsent || refusesWrites || ownState !== undefined),
     ...(clients && { clients }),
     ...(ownState && { ownState }),
     ...(restraint && { heldBy: { text: restraint.text, ...codeAndValues(restraint) } }),
   };
-  return { health, details };
+  return { health, details: { ...details, ...(isBackground && { isBackground }) } };
 }
 
 function sinceOf(state: SubjectState, onset: number | undefined, { now, previous, incident, handedOver }: SubjectFacts): number {
@@ -91,9 +110,9 @@ function rule(facts: SubjectFacts): Ruling {
   // A stop of everything also parks a member that has left its cluster.
   if (phase === 'retired' || phase === 'released' || (phase === 'parked' && facts.isRetired)) return { state: 'removed' };
   if (phase === 'living') return whyNotServing(facts) ?? whyDegraded(facts) ?? whileRunning(facts);
-  if (phase === 'finished') return { state: 'finished' };
+  if (phase === 'finished') return owner === undefined ? { state: 'finished' } : whileFinishedAtOwner(owner);
   if (owner !== undefined && (phase === 'held' || phase === 'parked') && (incident ?? handedOver) === undefined)
-    return whileLeftToOwner(owner, phase);
+    return whyNotRunning(facts) ?? whileLeftToOwner(owner, phase);
   if (stop !== undefined) return whileStopped(stop, facts);
   if (phase === 'elsewhere') return whileElsewhere(facts);
   return whileAwaited(facts) ?? (isOrderlyStart(facts) ? whileStarting(facts) : afterFailure(facts));
@@ -174,6 +193,23 @@ function whileRunning(facts: SubjectFacts): Ruling {
 }
 
 // It has no such process.
+
+/** A timer's job, a mount and a service that is started on demand have no process while all is well with them. */
+function whileFinishedAtOwner({ reason, failure, next }: OwnerFacts): Ruling {
+  if (failure !== undefined) return { state: 'down', reason: { ...withCode(failure, 'instance.unwell'), next } };
+  return means(reason, 'owner.finished') ? { state: 'finished' } : { state: 'finished', reason };
+}
+
+/** A stop on request is respected, but one of a service that must run may have been forgotten. */
+function whyNotRunning({ phase, owner, mustRun, now }: SubjectFacts): Ruling | undefined {
+  const { stoppedMs, next } = owner ?? {};
+  if (phase !== 'parked' || mustRun === undefined || stoppedMs === undefined || stoppedMs < mustRun.pageAfterMs) return undefined;
+  return {
+    state: 'down',
+    reason: { ...say('owner.stays-stopped', { age: describeAge(stoppedMs) }), next },
+    onset: now - stoppedMs,
+  };
+}
 
 function whileLeftToOwner({ state, reason: own, next, isOverdue, failure }: OwnerFacts, phase: 'held' | 'parked'): Ruling {
   const reason = { ...withCode(failure ?? own, 'instance.unwell'), next };

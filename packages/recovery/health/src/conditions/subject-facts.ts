@@ -2,7 +2,7 @@
 // driver, and `reknit watch --once` from systemd or Docker. All times are of one clock, and whatever is absent does not apply.
 import type { Millis } from '@reknit/base';
 import type { Said, Wording } from '@reknit/base/codes';
-import type { ClientEvidence, Incident, OwnerReport, Signal, StateName, SubjectNotice } from '@reknit/model';
+import type { ClientEvidence, Incident, OwnerReport, Policy, Signal, StateName, SubjectNotice } from '@reknit/model';
 import type { Reason } from '@reknit/repair';
 import type { SubjectHealth } from './subject-state.js';
 
@@ -57,6 +57,7 @@ export interface AbsenceFacts {
   /** Why its supervisor leaves it down, or why it is not ready. */
   readonly detail?: Said | undefined;
   readonly owner?: OwnerFacts | undefined;
+  readonly mustRun?: Policy['mustRun'] | undefined;
   /** It has left its cluster. */
   readonly isRetired?: boolean | undefined;
   /** It is stopped, or is being stopped, on request. */
@@ -80,8 +81,8 @@ export interface AbsenceFacts {
   readonly placedOn?: string | undefined;
 }
 
-export interface OwnerFacts extends Pick<OwnerReport, 'state' | 'reason' | 'next' | 'isOverdue'> {
-  /** How its last run has failed, for a caller that has no incident to say so. */
+export interface OwnerFacts extends Pick<OwnerReport, 'state' | 'reason' | 'next' | 'isOverdue' | 'isBackground' | 'stoppedMs'> {
+  /** What is wrong with it, where no incident says so. */
   readonly failure?: Wording | undefined;
 }
 

@@ -19,6 +19,7 @@ export interface KnownSubject
     | 'subject'
     | 'component'
     | 'isOwned'
+    | 'isBackground'
     | 'isUnprobed'
     | 'isJob'
     | 'isFenced'
@@ -95,6 +96,7 @@ function reported({ host, report }: Claim, { now }: HealthEvidence): KnownSubjec
     isJob,
     isFenced: report.isFenced,
     isOwned: report.isOwned,
+    isBackground: report.isBackground,
     isUnprobed: report.isUnprobed,
     clients: report.clients,
     rootCause: report.rootCause,

@@ -21,6 +21,7 @@ import { holdOf } from './wording/holds.js';
 import { fitting, laidOut, QUOTE_MAX, ROW_MAX, type Row, withRow } from './wording/layout.js';
 import { stepOf } from './wording/step.js';
 import { backupProblemOf, type PageContent, partsOfLoss, restartsIn, type Story, storyOf } from './wording/story.js';
+import { JOB_STATES } from './wording/terms.js';
 
 export type { PageContent };
 
@@ -101,8 +102,8 @@ function stateOf(story: Story): string | undefined {
   if (kind === 'notice' && story.reason !== undefined) return undefined;
   if (lead === undefined || lead.state === 'ok') return `${nounIn(story)} ${outage ? 'is down' : 'needs attention'}`;
   if (lead.kind === 'backup' && lead.state !== 'unknown') return `${nounOf(lead)} is failing`;
-  const isJob = means(reasonIn(lead), 'component.unfinished');
-  return isJob ? `the job ${lead.name} has not finished` : describeState(lead);
+  const [, ofJob] = JOB_STATES.find(([codes]) => means(reasonIn(lead), ...codes)) ?? [];
+  return ofJob === undefined ? describeState(lead) : `the job ${lead.name} ${ofJob}`;
 }
 
 interface Root extends Omit<HeadlineParts, 'state'> {

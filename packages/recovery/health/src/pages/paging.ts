@@ -1,6 +1,7 @@
 // Decides which conditions deserve a page, and when. The aim is one open page for each cause: a page names the conditions that it speaks
 // for, and covers whatever they cause. Pure.
 import type { Millis } from '@reknit/base';
+import { means } from '@reknit/base/codes';
 import {
   type ConditionKind,
   causeChain,
@@ -8,6 +9,7 @@ import {
   isOfMachine,
   type MachineKind,
   problemsAmong,
+  reasonIn,
 } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
 import { failsWith } from '../conditions/joint-outages.js';
@@ -29,6 +31,9 @@ const GRACE_MS: Readonly<Record<Exclude<ConditionKind, MachineKind>, Millis>> = 
   backup: 300_000,
   revision: 300_000,
 };
+
+/** Nothing repairs a timer or its job, so this only waits for whoever is just editing or restarting one. */
+const BACKGROUND_GRACE_MS: Millis = 30_000;
 
 /** The backup of a database has tried several times by then. That of the store opens incidents of its own. */
 const BACKUP_PROBLEM_GRACE_MS: Millis = 45_000;
@@ -181,11 +186,13 @@ function isLeftToOthers(condition: HealthCondition, episodes: Episodes, situatio
 }
 
 function graceOf(condition: HealthCondition): Millis {
-  const { kind, name, backup, keepsCrashing, roles } = condition;
+  const { kind, name, backup, keepsCrashing, roles, isBackground } = condition;
   if (kind === 'disk' || kind === 'tls' || kind === 'memory') return graceOfMachine(condition);
   // Each write that the primary takes meanwhile makes the choice between the copies dearer.
   if (roles?.some(({ isKept }) => isKept)) return OUTAGE_GRACE_MS;
   if (keepsCrashing) return 0;
+  // An installation may enable a service minutes before it starts it.
+  if (isBackground && !means(reasonIn(condition), 'owner.never-started')) return BACKGROUND_GRACE_MS;
   // A fall-back does not end by itself.
   if (kind === 'revision' && name !== 'fleet') return 0;
   return backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[kind];

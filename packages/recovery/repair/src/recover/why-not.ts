@@ -214,10 +214,11 @@ function owner(action: Intent, { view: { owner: report } }: WhyNotQuestion): rea
   return [{ kind: 'owner', ...report.reason, next: report.next }];
 }
 
-/** A stop of a failed service may have left no trace. */
-function riskOf(action: Intent, { owner: report, condition }: HostView): Said | undefined {
+/** A stop of a failed service may have left no trace. Whoever declares that it must run uses a pause instead. */
+function riskOf(action: Intent, { owner: report, condition, policy }: HostView): Said | undefined {
   if (action !== 'restart' || report === undefined) return undefined;
-  return report.state === 'failed' ? report.reason : condition === 'serving' ? report.risk : undefined;
+  if (report.state === 'failed') return policy.mustRun === undefined ? report.reason : undefined;
+  return condition === 'serving' ? report.risk : undefined;
 }
 
 function place(action: Intent, question: WhyNotQuestion): readonly Reason[] {

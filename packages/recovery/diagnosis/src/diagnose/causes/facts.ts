@@ -257,6 +257,22 @@ export interface BindingFacts {
   readonly namespace?: string;
   /** The command that tells more about the other service, or that restarts this one in the new namespace. */
   readonly command: string;
+  /** The component that stands for the other service, if that is known. */
+  readonly component?: string;
+}
+
+/** Why systemd could not set up the process of a unit. */
+export interface SetupFacts {
+  readonly problem:
+    | `no-${'program' | 'interpreter' | 'directory' | 'path' | 'user' | 'group'}`
+    | 'not-executable'
+    | 'line-ends'
+    | 'step';
+  /** The file or the account, or systemd's name for the step. */
+  readonly name: string;
+  readonly error?: string;
+  readonly setting?: string;
+  readonly line?: string;
 }
 
 export interface CauseFacts {
@@ -268,6 +284,7 @@ export interface CauseFacts {
   readonly since: number;
   readonly exit?: ExitStatus | undefined;
   readonly binding?: BindingFacts | undefined;
+  readonly setup?: SetupFacts | undefined;
   /** It exited with code 0, and left processes behind. */
   readonly hasDaemonised?: boolean;
   /** It exited with code 0, but its output ends with a stack trace or a fatal error. */

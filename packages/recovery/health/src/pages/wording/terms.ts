@@ -33,6 +33,7 @@ export const SHORT_TEXTS: Terms = {
   'host.unsteady': '{from} lost contact with it {count} times in {span}',
   'incident.needs-operator': 'has no further repair for it',
   'instance.probe-fails': 'its probe fails: {reason}',
+  'job.failed': '{exit}',
   'loss.bring-back': 'bring host {host} back',
   'loss.bring-back-for': 'bring host {host} back for {subjects}',
   'loss.no-primary': '{component} has no primary',
@@ -64,6 +65,14 @@ export const BRIEF_TEXTS: Terms = {
   'signal.probe-repeated': '{name}: {detail}',
 };
 
+/** A job is never called down. Each text completes "the job NAME". */
+export const JOB_STATES: readonly (readonly [codes: readonly MessageCode[], text: string])[] = [
+  [['component.unfinished'], 'has not finished'],
+  [['job.failed'], 'has failed'],
+  [['job.hangs', 'job.hangs-without-past'], 'hangs'],
+  [['job.queued', 'job.stays-active', 'job.timer-elapsed', 'job.timer-failed', 'job.timer-inactive'], 'is not being run'],
+];
+
 /** The value of `cause.refuses-callers` is the name of a cause. Each text completes "it logs that". */
 export const REFUSALS: Readonly<Record<string, string>> = {
   'credentials-rejected': 'it rejects the credentials of its callers',
@@ -90,6 +99,9 @@ export const STEPS: Terms = {
   'host.stopped': 'start Reknit there again',
   'host.unheard': 'check the machine and its network, and that Reknit runs there with the same secret',
   'host.unsteady': 'check the link and the load of that host',
+  'job.hangs': 'see what it waits for with  systemctl status ; later runs are skipped until it has exited or is stopped',
+  'job.stays-active': 'remove RemainAfterExit= from its unit, and stop it once',
+  'job.timer-elapsed': 'start the job once, and give {timer} a first run, such as OnBootSec=, or a calendar that goes on',
   'member.full': 'delete keys and compact, raise cluster.quota or free space',
   'member.shards-full': 'delete keys, raise cluster.quota or free space',
   'owner.dependant-cut-off': 'mend {name} with  {command}',
