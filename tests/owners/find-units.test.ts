@@ -30,6 +30,7 @@ const SETUPS: readonly (readonly [name: string, settings: string, cause: string]
 
 const UNITS = {
   ...Object.fromEntries(SETUPS.map(([name, settings]) => [`${name}.service`, service(settings)])),
+  'limited.service': job(IDLE, 'TimeoutStartSec=100ms'),
   'own-status.service': service('ExecStart=/bin/sh -c "exit 217"'),
   'srv-photos.mount': '[Mount]\nWhat=tmpfs\nWhere=/srv/photos\nType=tmpfs\nOptions=size=wrong',
   'gallery.service': service(IDLE, '[Unit]', 'RequiresMountsFor=/srv/photos'),
@@ -79,11 +80,11 @@ beforeAll(async () => {
     systemctl enable forgotten lazy {good,busy,bad,dismissed,unscheduled,remains,unprimed}.timer
     systemctl enable --now gallery mailer frozen quitter boot-script once skipped declined || true
     systemctl start {good,busy,bad,dismissed,unscheduled,remains,unprimed,packaged,dpkg-db-backup,systemd-tmpfiles-clean}.timer
-    systemctl start ${SETUPS.map(([name]) => name).join(' ')} own-status {thumbs,lazy}.socket inbox.path || true
+    systemctl start ${SETUPS.map(([name]) => name).join(' ')} own-status limited {thumbs,lazy}.socket inbox.path || true
     systemctl start good bad dismissed remains packaged dpkg-db-backup || true
     systemctl start --no-block busy; systemctl reset-failed dismissed
     systemctl stop redis-server unscheduled.timer; systemctl kill -s STOP frozen`);
-  const failing = [...SETUPS.map(([name]) => name), 'own-status', 'inbox.path'].join(' ');
+  const failing = [...SETUPS.map(([name]) => name), 'own-status', 'limited', 'inbox.path'].join(' ');
   await vi.waitFor(() => machine.run(`for unit in ${failing}; do systemctl -q is-failed $unit; done; journalctl --sync`), SOON);
   await vi.waitFor(
     async () => {
@@ -108,7 +109,8 @@ it("does not take a program's own exit code for a step of systemd", () => {
 it.each([
   ['srv-photos.mount', 'down', /exit code 32/],
   ['gallery', 'down', /needs srv-photos\.mount/],
-  ['thumbs.socket', 'down', /resources/],
+  ['thumbs.socket', 'down', /again: resources/],
+  ['inbox.path', 'down', /again: unit-start-limit-hit/],
   ['mailer', 'running', /not probed/],
   ['frozen', 'failing', /process is stopped/],
   ['quitter', 'down', /exited cleanly/],
@@ -126,10 +128,10 @@ it.each([
   expect(named(name)).toMatchObject({ state, reason: expect.stringMatching(reason) });
 });
 
-it('names the causes of a job and of a socket, and lists a failed path', () => {
+it('names the causes of a job, a socket and a time limit', () => {
   expect(named('bad')?.rootCause?.summary).toContain('/etc/backup.conf');
   expect(named('thumbs.socket')?.rootCause?.name).toBe('port-in-use');
-  expect(named('inbox.path')?.state).toBe('down');
+  expect(named('limited')?.rootCause?.summary).toContain('time limit');
 });
 
 it('lists nothing that has finished, is idle or was skipped, and no part of the system that is well', () => {

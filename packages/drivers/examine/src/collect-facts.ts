@@ -100,6 +100,7 @@ export class FactCollection {
       exit: startError === undefined ? exit : undefined,
       binding: view.owned?.binding,
       setup: exit && view.owned?.setup,
+      hasTimedOut: exit && view.owned?.hasTimedOut,
       hasDaemonised: exit?.code === 0 && view.managed.hasDaemonised === true,
       isService: isService(view.managed.component),
       isJob: view.managed.component.policy.oneShot,

@@ -42,6 +42,7 @@ export interface OwnedView {
   readonly hasRunUnseen?: boolean;
   readonly binding?: CauseFacts['binding'];
   readonly setup?: CauseFacts['setup'];
+  readonly hasTimedOut?: boolean;
   /** Returns the mounts that it sees. */
   mounts(): readonly Mount[];
   /** The logs that it holds open, and that the copy leaves out. */

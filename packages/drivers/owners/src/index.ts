@@ -21,7 +21,6 @@ export {
   type ServiceExit,
   type ServiceHealth,
   type ServiceState,
-  type SetupFailure,
   type TimedJob,
 } from './owner.js';
 export { cgroupOf, listenersSeenBy, listeningPortsOf, logFilesOf, pidsOf } from './service-processes.js';

@@ -45,7 +45,8 @@ export const phaseIn = (unit: Properties): ServicePhase =>
 /** A start may fail before there is a main process, as when nginx tests its configuration. */
 function exitIn(unit: Properties): ServiceExit | undefined {
   const [code, status] = [textOf(unit, 'ExecMainCode'), Number(textOf(unit, 'ExecMainStatus'))];
-  const ofMain = code === '0' ? undefined : exitOf(code === '1' ? 'exited' : 'killed', status);
+  // Only a service has a main process.
+  const ofMain = Number(code) === 0 ? undefined : exitOf(code === '1' ? 'exited' : 'killed', status);
   if (textOf(unit, 'Result') === 'success' || (ofMain !== undefined && status !== 0)) return ofMain;
   const commands = START_COMMANDS.flatMap((key) => unit.get(key) ?? []);
   const failed = commands
@@ -107,7 +108,8 @@ function endOf(unit: Properties, { said, dependency }: UnitRecords): ServiceEnd 
   return {
     reason: reason(),
     isOutOfMemory: result === 'oom-kill' || has('out-of-memory'),
-    ...(exit !== undefined && { exit }),
+    // A one-shot that was started too often has done nothing wrong by exiting.
+    ...(exit !== undefined && !(isAtLimit && exit.code === 0 && textOf(unit, 'Type') === 'oneshot') && { exit }),
     ...(detail !== 'success' && { detail }),
     ...(startedAt !== undefined && { startedAt }),
   };

@@ -1,5 +1,6 @@
 // Follows one service at its owner, and keeps what the engine and the examiner ask about it. It has no timer of its own: the owner
 // tells of each change, and the driver calls `look` for all services together.
+import { isDeepStrictEqual } from 'node:util';
 import { type Millis, messageOf } from '@reknit/base';
 import { type Said, say } from '@reknit/base/codes';
 import type { TailPosition } from '@reknit/diagnosis';
@@ -11,9 +12,9 @@ import {
   OwnerError,
   pidsOf,
   type ServiceDeclaration,
+  type ServiceEnd,
   type ServiceEvent,
   type ServiceState,
-  type SetupFailure,
 } from '@reknit/owners';
 import type { ManagedInstance } from '@reknit/programs';
 import type { ProcessIdentity, ProcessState, Runtime } from '@reknit/runtime';
@@ -80,7 +81,7 @@ export class OwnedService {
   #main: ProcessIdentity | undefined;
   #risk: Said | undefined;
   /** It outlasts the state that has told it, because the owner may be at the next start when that exit is examined. */
-  #setup: SetupFailure | undefined;
+  #lastEnd: ServiceEnd | undefined;
   /** The output of every invocation that has ended by this time is in the copy. */
   #heardUntil = 0;
   #findLogsAt = 0;
@@ -255,6 +256,7 @@ export class OwnedService {
     const declaration = this.#declaration;
     const pid = this.main?.pid;
     let pids: readonly number[] | undefined;
+    const ownEnd = isDeepStrictEqual(this.#lastEnd?.exit, this.watched?.end?.exit) ? this.#lastEnd : undefined;
     const isApart = declaration !== undefined && declaration.addresses.length > 0;
     return {
       ...view,
@@ -265,7 +267,8 @@ export class OwnedService {
         wiring: wiringOf(this.#followed, declaration),
         account: declaration?.account,
         binding: this.#state && bindingOf(this.#followed, this.#state),
-        setup: this.#setup?.status === this.watched?.end?.exit?.code ? this.#setup : undefined,
+        setup: ownEnd?.setup,
+        hasTimedOut: ownEnd?.detail === 'timeout',
         hasRunUnseen: this.#hasRunUnseen,
         otherLogs: this.#output.uncopied,
         mounts: () =>
@@ -398,7 +401,7 @@ export class OwnedService {
 
   #noteInvocation(state: ServiceState): void {
     const before = this.#invocations.latest;
-    if (state.end !== undefined) this.#setup = state.end.setup;
+    this.#lastEnd = state.end ?? this.#lastEnd;
     this.#invocations.noteState(state);
     const { living, latest } = this.#invocations;
     if (living !== undefined && living !== before) void this.#findLogs(living);

@@ -285,6 +285,8 @@ export interface CauseFacts {
   readonly exit?: ExitStatus | undefined;
   readonly binding?: BindingFacts | undefined;
   readonly setup?: SetupFacts | undefined;
+  /** systemd has ended it at a time limit of its unit. */
+  readonly hasTimedOut?: boolean | undefined;
   /** It exited with code 0, and left processes behind. */
   readonly hasDaemonised?: boolean;
   /** It exited with code 0, but its output ends with a stack trace or a fatal error. */

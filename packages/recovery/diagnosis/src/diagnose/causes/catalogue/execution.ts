@@ -56,8 +56,10 @@ export const signalled: CauseEntry = {
   precedence: 60,
   location: 'process',
   meaning: 'Something has killed or suspended the process with a signal.',
-  confirmedBy: 'the kernel reports all its threads as stopped',
+  confirmedBy: 'the kernel reports all its threads as stopped, or systemd reports a timeout',
   fromState(facts) {
+    if (wasKilled(facts) && facts.hasTimedOut)
+      return { summary: say('cause.signalled.timeout'), support: 'confirmed', nextStep: say('fix.signalled.timeout') };
     if (wasKilled(facts)) return { summary: say('cause.signalled', { signal: signalOf(facts) }), support: 'observed' };
     const waits = facts.process?.waits;
     if (waits?.stopped === undefined) return undefined;
@@ -71,8 +73,10 @@ export const signalled: CauseEntry = {
   texts: {
     'cause.signalled': 'something ended it with {signal}',
     'cause.signalled.suspended': 'a signal or a debugger has suspended it',
+    'cause.signalled.timeout': 'systemd ended it at the time limit of its unit',
     'fix.signalled': 'find out who sent the signal;  dmesg  shows whether it was the kernel',
     'fix.signalled.suspended': 'find out who sent SIGSTOP, or attached a debugger',
+    'fix.signalled.timeout': 'find out what it was waiting for, or raise TimeoutStartSec= or RuntimeMaxSec=',
   },
 };
 
