@@ -6,15 +6,15 @@ import { WORDS } from './remote-owner.js';
 import { job, service, timer, writeUnits } from './unit-files.js';
 
 /** A run hangs after a minute at the earliest, and is paged half a minute later. */
-const LATE = { timeout: 200_000, interval: 2000 };
-const JOBS = ['backup', 'sync', 'report', 'slow'];
+const LATE = { timeout: 150_000, interval: 2000 };
+const JOBS = ['dump', 'sync', 'report', 'slow'];
 const MUST_RUN = KINDS.flatMap((kind) => ['crashing', 'stopped'].map((role) => ({ kind, name: `${role}-${kind}` })));
 
 interface Page {
+  readonly incident: string;
   readonly text: string;
   readonly severity: string;
-  readonly components?: readonly string[];
-  readonly resolved?: true;
+  readonly subject: string;
 }
 
 // The tests wait for each other's pages, so all must run at once.
@@ -32,8 +32,8 @@ beforeAll(async () => {
   await writeUnits(machine, {
     '/lib/systemd/system/rotate.service': job('ExecStart=/bin/sh /srv/job.sh rotate'),
     '/lib/systemd/system/rotate.timer': timer('OnCalendar=*-02-29'),
-    'srv-photos.mount': '[Mount]\nWhat=/srv/disk\nWhere=/srv/photos\nType=none\nOptions=bind,X-mount.mkdir',
-    'gallery.service': service('ExecStart=/bin/sleep 1000', '[Unit]', 'RequiresMountsFor=/srv/photos'),
+    'mnt-photos.mount': '[Mount]\nWhat=/srv/disk\nWhere=/mnt/photos\nType=none\nOptions=bind,X-mount.mkdir',
+    'gallery.service': service('ExecStart=/bin/sleep 1000', '[Unit]', 'RequiresMountsFor=/mnt/photos'),
     'lazy.socket': '[Socket]\nListenStream=127.0.0.1:7000',
     'lazy.service': '[Service]\nExecStart=/bin/sh /srv/job.sh lazy',
     ...Object.fromEntries(JOBS.map((name) => [`${name}.service`, job(`ExecStart=/bin/sh /srv/job.sh ${name}`)])),
@@ -53,28 +53,20 @@ beforeAll(async () => {
   await machine.run('touch /srv/{sync,slow}.slow; systemctl start --no-block slow');
 }, 600_000);
 afterAll(async () => {
-  if (process.env.SHOW)
-    console.log(
-      (
-        await machine.try(
-          'cat /root/all/pages | grep . | while read -r p; do echo "$p" | grep -o \'"text":"[^"]*"\' | head -1; done; cut -c1-260 /root/all/.reknit/agent/agent.log',
-        )
-      ).stdout.replaceAll('\\n', '\n'),
-      await deployment.reknit('status'),
-      await deployment.reknit('incidents'),
-    );
+  if (process.env.SHOW) console.log((await machine.run('grep . /root/all/pages')).split('\n').map((l) => JSON.parse(l).text).join('\n--\n'), await deployment.reknit('status'), await deployment.reknit('why dump'));
   await machine.stop();
 });
 
 async function pagesOf(name: string): Promise<readonly Page[]> {
   const lines = (await deployment.pagesAbout(name)).split('\n').filter(Boolean);
-  return lines.map((line): Page => JSON.parse(line)).filter(({ components }) => components?.includes(name));
+  const isOwn = ({ subject }: Page): boolean => subject === `${name}-1` || subject === `component/${name}`;
+  return lines.map((line): Page => JSON.parse(line)).filter(isOwn);
 }
 
 const isPaged = (name: string, text: RegExp): Promise<Page> =>
   vi.waitFor(async () => {
     const pages = await pagesOf(name);
-    expect(pages.map((page) => page.text).join('\n')).toMatch(text);
+    expect(pages.map((page) => page.text)).toContainEqual(expect.stringMatching(text));
     return pages.find((page) => text.test(page.text))!;
   }, LATE);
 
@@ -83,19 +75,19 @@ const hasStarted = (name: string, times: number): Promise<void> =>
 
 describe.concurrent('one agent', { timeout: 400_000 }, () => {
   it('warns once of a job that fails twice, until a run has succeeded', async () => {
-    await machine.run('touch /srv/backup.broken; ! systemctl start backup');
-    const page = await isPaged('backup', /^the job backup has failed: .*\/etc\/backup\.conf/);
+    await machine.run('touch /srv/dump.broken; ! systemctl start dump');
+    const page = await isPaged('dump', /^the job dump has failed: .*\/etc\/dump\.conf/);
     expect(page).toMatchObject({ severity: 'warning', text: expect.stringContaining('exit code 3') });
     await machine.run(
-      '! systemctl start backup; rm /srv/backup.broken; touch /srv/backup.slow; systemctl start --no-block backup',
+      '! systemctl start dump; rm /srv/dump.broken; touch /srv/dump.slow; systemctl start --no-block dump',
     );
     // The other test's page takes half a minute, in which a run that has only begun must not end this one.
     await isPaged('report', /report\.timer/);
-    await deployment.shows('backup', { state: 'down' });
-    expect(await pagesOf('backup')).toHaveLength(1);
-    await machine.run('rm /srv/backup.slow');
-    await isPaged('backup', /^resolved/);
-    expect(await pagesOf('backup')).toHaveLength(2);
+    await deployment.shows('dump', { state: 'down' });
+    expect(await pagesOf('dump')).toHaveLength(1);
+    await machine.run('rm /srv/dump.slow');
+    await isPaged('dump', /^resolved/);
+    expect(await pagesOf('dump')).toHaveLength(2);
   });
 
   it('warns of an enabled timer until it is active again', async () => {
@@ -122,17 +114,17 @@ describe.concurrent('one agent', { timeout: 400_000 }, () => {
   });
 
   it('pages a failed mount and the service that needs it as one failure', async () => {
-    await machine.run(`systemctl stop srv-photos.mount; mkdir /etc/systemd/system/srv-photos.mount.d
-      printf '[Mount]\\nWhat=tmpfs\\nType=tmpfs\\nOptions=size=wrong' >/etc/systemd/system/srv-photos.mount.d/new.conf
+    await machine.run(`systemctl stop mnt-photos.mount; mkdir /etc/systemd/system/mnt-photos.mount.d
+      printf '[Mount]\\nWhat=tmpfs\\nType=tmpfs\\nOptions=size=wrong' >/etc/systemd/system/mnt-photos.mount.d/new.conf
       systemctl daemon-reload; ! systemctl start gallery`);
-    await isPaged('gallery', /srv-photos/);
-    await deployment.shows('srv-photos-mount', { state: 'down' });
+    await isPaged('gallery', /mnt-photos/);
+    await deployment.shows('mnt-photos-mount', { state: 'down' });
     await isPaged('report', /report\.timer/);
-    const incidents = (await deployment.pagesAbout('photos')).split('\n').map((line) => JSON.parse(line).incident);
-    expect(new Set(incidents).size).toBe(1);
-    await machine.run('rm -r /etc/systemd/system/srv-photos.mount.d; systemctl daemon-reload; systemctl start gallery');
+    const pages = [...(await pagesOf('gallery')), ...(await pagesOf('mnt-photos-mount'))];
+    expect(new Set(pages.map(({ incident }) => incident)).size).toBe(1);
+    await machine.run('rm -r /etc/systemd/system/mnt-photos.mount.d; systemctl daemon-reload; systemctl start gallery');
     await isPaged('gallery', /^resolved/);
-    await deployment.shows('srv-photos-mount', { state: 'ok', reason: 'it is active' });
+    await deployment.shows('mnt-photos-mount', { state: 'ok', reason: 'it is active' });
   });
 
   it('takes the exit of a service that waits for its socket for no failure', async () => {
@@ -157,7 +149,7 @@ describe.concurrent('one agent', { timeout: 400_000 }, () => {
 
   it.each(KINDS)('pages a stopped %s that must run once its pause has ended, and does not start it', async (kind) => {
     const name = `stopped-${kind}`;
-    await deployment.reknit(`pause ${name}`);
+    await deployment.reknit(`pause ${name} --for 10m`);
     await machine.run(WORDS[kind].stop(name));
     await deployment.shows(name, { reason: expect.stringContaining('must run') });
     await isPaged('report', /report\.timer/);

@@ -40,8 +40,10 @@ function detailsOf(paint: Paint, service: LookedService, now: number): readonly 
     ...account,
     ...(next === undefined ? [] : [['see', next] as const]),
   ];
-  const headline = `${component}: ${rootCause === undefined ? 'the cause is unknown' : describeRootCause(rootCause)}`;
-  return [`  ${paint.bold(headline)}`, ...labelledLines(paint, rows), ''];
+  // Only what has a process, or has had one, is examined. The state of a stopped timer is all there is to say.
+  const withoutCause = service.facts === undefined && service.state !== 'unknown' ? reason : 'the cause is unknown';
+  const headline = `${component}: ${rootCause === undefined ? withoutCause : describeRootCause(rootCause)}`;
+  return [`  ${paint.bold(headline)}`, ...labelledLines(paint, headline.endsWith(reason) ? rows.slice(1) : rows), ''];
 }
 
 /** A certificate that is valid needs no line. */

@@ -148,7 +148,7 @@ export async function lookAtMachine(
       rootCause: finding?.examination?.rootCause,
       facts: finding?.examination?.facts,
       lastWords: finding?.lastWords,
-      next: commandForOutput(service, state),
+      next: finding?.report.failure === undefined ? commandForOutput(service, state) : finding.report.next,
     };
     return {
       ...service,

@@ -43,7 +43,9 @@ export class PageWatch {
       channels,
       isJob: (subject) =>
         host.driver.subjects.some(
-          (each) => host.policy(each).oneShot === true && [each, `component/${host.policy(each).group}`].includes(subject),
+          (each) =>
+            [each, `component/${host.policy(each).group}`].includes(subject) &&
+            (host.policy(each).oneShot ?? host.driver.ownerReport(each)?.isBackground) === true,
         ),
       onTold: ({ subject, incident }, text) => reporter.tell(subject, `${subject}: ${text} (incident ${incident})`),
     });

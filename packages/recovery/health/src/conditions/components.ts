@@ -131,7 +131,7 @@ function describeWell(instances: readonly KnownSubject[], count: Message, hasFle
   const logging = instances.filter(({ reason }) => means(reason, 'instance.logs-errors'));
   if (logging.length > 0)
     return say('component.logs-errors', { reason: joined([count, ...describeInstances(logging, hasFleet)]) });
-  const unprobed = instances.filter(({ isUnprobed }) => isUnprobed);
+  const unprobed = instances.filter(({ isUnprobed, state }) => isUnprobed && serves(state));
   if (unprobed.length > 0)
     return say(unprobed.every(({ clients }) => clients === 'serves') ? 'component.serving' : 'component.unprobed');
   if (instances.some(({ state }) => serves(state))) return say('component.ok', { reason: count });

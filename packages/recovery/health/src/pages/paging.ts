@@ -131,6 +131,8 @@ const isOtherLink = (
 function sharesRoot(alarm: Alarm, condition: HealthCondition, all: readonly HealthCondition[]): boolean {
   const lead = all.find(({ id }) => id === alarm.conditions[0]);
   if (lead?.rootCause?.sharedKey === causeOf(condition, all)) return true;
+  // The watch finds a failed mount a moment after the unit that needs it.
+  if (lead?.rootCause?.name === 'bound-service' && lead.causedBy === condition.id) return true;
   if (condition.closedLinks?.every((link) => lead?.closedLinks?.includes(link))) return true;
   // The lost host that has taken the store's majority may have had its own page before, and is then not named in this one.
   if (lead?.kind === 'store' && lead.outage && condition.kind === 'component' && causeOf(lead, all) === causeOf(condition, all))

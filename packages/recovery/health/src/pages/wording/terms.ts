@@ -99,7 +99,7 @@ export const STEPS: Terms = {
   'host.stopped': 'start Reknit there again',
   'host.unheard': 'check the machine and its network, and that Reknit runs there with the same secret',
   'host.unsteady': 'check the link and the load of that host',
-  'job.hangs': 'see what it waits for with  systemctl status ; later runs are skipped until it has exited or is stopped',
+  'job.hangs': 'find out what it waits for, or stop it through systemctl; until then its further runs are skipped',
   'job.stays-active': 'remove RemainAfterExit= from its unit, and stop it once',
   'job.timer-elapsed': 'start the job once, and give {timer} a first run, such as OnBootSec=, or a calendar that goes on',
   'member.full': 'delete keys and compact, raise cluster.quota or free space',
