@@ -40,6 +40,7 @@ install ca-certificates curl iproute2 libatomic1 libstdc++6 procps tini
 keep_as_image app
 install nginx postgresql redis-server mariadb-server
 keep_as_image servers
-install systemd-sysv dbus docker.io docker-compose
+# Since Debian 13, Docker's client is a package of its own.
+install systemd-sysv dbus docker.io docker-compose $(chroot "$root" apt-cache pkgnames docker-cli | grep -x docker-cli)
 rm "$root/usr/sbin/policy-rc.d"
 mv "$work" "$system"

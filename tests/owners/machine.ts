@@ -92,6 +92,11 @@ export class Machine {
     throw new Error(`${script}\nexited with ${code}:\n${stdout}\n${stderr}\nThe journal ends with:\n${journal.stdout}`);
   }
 
+  /** Returns the major version of its PostgreSQL, which is part of the names of its unit and its folders. */
+  postgresVersion(): Promise<string> {
+    return this.run('ls /etc/postgresql');
+  }
+
   /** Creates the folders of the path too. */
   async write(path: string, content: string | Uint8Array): Promise<void> {
     await this.run(`mkdir -p "$(dirname '${path}')"; cat >'${path}'`, content);

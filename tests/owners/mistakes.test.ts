@@ -6,8 +6,10 @@ import { AS_NOBODY } from './remote-owner.js';
 import { conditionsOf, SHOP } from './watched.js';
 
 let machine: Machine;
+let postgres: string;
 beforeAll(async () => {
   machine = await Machine.boot({ services: ['docker', 'nginx', 'postgresql'], images: ['app'] });
+  postgres = `postgresql@${await machine.postgresVersion()}-main`;
   await machine.write('/srv/shop/docker-compose.yml', SHOP);
   await machine.run('cd /srv/shop; docker-compose up -d');
 }, 600_000);
@@ -67,23 +69,25 @@ it('reports an enabled unit after reset-failed or a stray kill, but not after a 
 });
 
 it('does not say that a server has finished at its start if it ran until its own stop command', async () => {
-  await until(`[ $(ps -o etimes= $(systemctl show -P MainPID postgresql@15-main)) -gt 12 ]`);
-  await machine.run('cd /; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D /var/lib/postgresql/15/main');
-  await until('systemctl is-failed postgresql@15-main');
+  await until(`[ $(ps -o etimes= $(systemctl show -P MainPID ${postgres})) -gt 12 ]`);
+  await machine.run('cd /; runuser -u postgres -- /usr/lib/postgresql/*/bin/pg_ctl stop -D /var/lib/postgresql/*/main');
+  await until(`systemctl is-failed ${postgres}`);
   const found = await look();
-  await machine.run('systemctl start postgresql@15-main');
-  expect(found['postgresql@15-main']).toMatch(/^down: it exited cleanly by itself/);
-  expect(found['postgresql@15-main']).not.toContain('at its start');
+  await machine.run(`systemctl start ${postgres}`);
+  expect(found[postgres]).toMatch(/^down: it exited cleanly by itself/);
+  expect(found[postgres]).not.toContain('at its start');
 });
 
 it('takes the names that systemd and Docker use, and claims no answer that it has not asked for', async () => {
   await machine.run('reknit watch -d || true');
-  const id = await machine.run('docker ps -qf name=shop_web');
-  const unprobed = { 'nginx.service': 'nginx', 'postgresql@15-main': 'postgresql', shop_worker_1: 'shop-worker' };
+  // Compose 1 joins the parts of a name with underscores, and Compose 2 with hyphens.
+  const id = await machine.run('docker ps -qf name=shop.web');
+  const worker = await machine.run('docker ps -f name=shop.worker --format {{.Names}}');
+  const unprobed = { 'nginx.service': 'nginx', [postgres]: 'postgresql', [worker]: 'shop-worker' };
   for (const [name, component] of Object.entries(unprobed))
     expect(await said(`reknit why ${name}`)).toContain(`${component}-1 running, not probed`);
   await until(`reknit why ${id} | grep 'shop-web-1 running and answering'`);
-  expect(await machine.run('reknit logs postgresql@15-main shop/web')).toMatch(/postgresql-1 +\|/);
+  expect(await machine.run(`reknit logs ${postgres} shop/web`)).toMatch(/postgresql-1 +\|/);
   expect(await said('reknit why shop_wep_1')).toContain('there is no component');
 });
 

@@ -32,7 +32,7 @@ it('calls only a service with a health check healthy, and leaves nothing behind'
       .map((line) => line.trim().split(/ {2,}/)),
   ).toEqual([
     ['nginx', 'unit', 'running, not probed'],
-    ['postgresql', 'unit postgresql@15-main', 'running, not probed'],
+    ['postgresql', `unit postgresql@${await machine.postgresVersion()}-main`, 'running, not probed'],
     ['redis-server', 'unit', 'running, not probed'],
     ['shop-web', 'container shop/web', 'healthy, by its own health check'],
     ['shop-worker', 'container shop/worker', 'running, not probed'],
