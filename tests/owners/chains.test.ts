@@ -51,7 +51,7 @@ beforeAll(async () => {
   await machine.write('/srv/page', '#!/bin/sh\n(cat; echo) >>/root/pages');
   const units = Object.entries(UNITS).map(([name, port]) => `systemd-run -q --unit ${name} node /srv/app.mjs ${port}`);
   await machine.run(`cp ${CHECKOUT}/tests/owners/calling-app.mjs /srv/app.mjs; chmod +x /srv/page
-    sed -i -E 's/(peer|scram-sha-256)$/trust/' /etc/postgresql/*/main/pg_hba.conf; systemctl restart 'postgresql@*-main'
+    sed -i -E 's/(peer|scram-sha-256)$/trust/' /etc/postgresql/*/main/pg_hba.conf; systemctl restart 'postgresql@*'
     ${units.join('\n')}
     systemctl start nginx; cd /srv/shop; docker-compose up -d`);
   const ports = '80 3001 3003 4003';
@@ -127,8 +127,8 @@ it('pages once for the callers of a stopped unit, and once for those of a stoppe
 it('pages once for a unit that hangs, and once for a container that has crashed, with all their callers', async () => {
   const store = '$(docker inspect -f {{.State.Pid}} $(docker ps -qf name=store))';
   const pages = await outage(
-    `systemctl kill -s STOP 'postgresql@*-main'; pkill -SEGV -P ${store}`,
-    `systemctl kill -s CONT 'postgresql@*-main'; cd /srv/shop; docker-compose start store`,
+    `systemctl kill -s STOP 'postgresql@*'; pkill -SEGV -P ${store}`,
+    `systemctl kill -s CONT 'postgresql@*'; cd /srv/shop; docker-compose start store`,
     [/^[^\n]*postgresql/, /^[^\n]*shop-store/],
   );
   expect(pages).toHaveLength(2);

@@ -402,15 +402,15 @@ export class FactCollection {
     const isAsked = this.#request.caller !== undefined && descriptors.length > 0;
     const listensNow = isAsked ? listenersAmong(listening, descriptors, network) : undefined;
     const map = new ServiceMap(neighbours);
-    const { resolved, subjects } = destinationsOf([...seen, ...recorder.habits.configured], errors, view, map);
+    const destinations = destinationsOf({ view, habits: recorder.habits }, errors, map);
+    const { resolved, subjects } = destinations;
     const traffic = {
       machine: machineId(),
       listens,
       listensNow,
       isLoopbackOnly,
       declared: recorder.habits.configured,
-      resolved,
-      subjects,
+      ...destinations,
     };
     this.#add({ traffic, settings: read && settingsOf(managed, files) });
     const probedOnes = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));

@@ -27,11 +27,13 @@ export function declaredPaths({ instance, component }: Declaration): readonly st
   return [...new Set(all)].filter((path) => path !== '/' && !isKernelPath(path)).slice(0, PATHS_MAX);
 }
 
-export function declaredAddresses({ instance }: Declaration, variables: readonly Variable[]): readonly string[] {
-  return [...instance.args, ...variables.map(([, value]) => value)]
+export const addressesInValues = (values: readonly string[]): readonly string[] =>
+  values
     .map((word) => word.slice(0, WORD_CHARACTERS_MAX))
     .flatMap((word) => (/^[a-z][\w.-]*:\d{2,5}$/.test(word) ? [canonicalAddress(word)] : addressesIn({ lines: [word] })));
-}
+
+export const declaredAddresses = ({ instance }: Declaration, variables: readonly Variable[]): readonly string[] =>
+  addressesInValues([...instance.args, ...variables.map(([, value]) => value)]);
 
 export const CONFIG_FILE: RegExp = /\.(?:conf|cfg|ini|toml|ya?ml|properties)$/;
 export const SCRIPT_FILE: RegExp = /\.(?:[cm]?js|py|rb|php|sh|json)$/;

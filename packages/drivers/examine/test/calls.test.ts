@@ -70,6 +70,13 @@ describe('the callees of a service', () => {
   test('leave out what the shared env file of a database names', () =>
     expect(calleesOf(service('shop/pg', { address: '172.18.0.9', ports: [5432], env: { CACHE_HOST: 'cache' } }))).toEqual([]));
 
+  test('leave out what an env file names that another service has too', () => {
+    const env = { PGHOST: 'db', REDIS_URL: 'redis://cache:6379' };
+    const [worker, mailer] = ['shop/worker', 'shop/mailer'].map((name) => service(name, { address: '172.18.0.9', env }));
+    worker.recorder.habits.callees.add('shop/cache');
+    expect(trafficOf(worker.view, worker.recorder.habits, mapWith(worker, mailer)).callees).toEqual(['shop/cache']);
+  });
+
   test('leave out the container that has got the address of an earlier peer', () => {
     const worker = service('shop/worker', { address: '172.18.0.9' });
     worker.recorder.habits.notePeers(['172.18.0.3:6379']);

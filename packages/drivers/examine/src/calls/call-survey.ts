@@ -125,7 +125,7 @@ export class CallSurvey {
     // A closed Unix socket leaves no trace, so a database that has one is watched for while there is any traffic.
     const databases = map.services.filter((each) => isDatabase(each) && listensOf(each).some(isServerPath));
     const called = new Set([...briefCallsAmong(closed, map, callers[0]!), ...databases.map(componentOf)]);
-    const named = callers.flatMap((each) => namedBy(each.view, each.recorder.habits).map((one) => calleeAt(one, each, map)));
+    const named = callers.flatMap((each) => namedBy(each.view, each.recorder.habits, map).map((one) => calleeAt(one, each, map)));
     const open = new Set(this.#plan.take([...called], new Set(named), now));
     if (open.size === 0) return;
     this.watching = watchBriefCalls({

@@ -36,6 +36,7 @@ export class ServiceMap {
   readonly services: readonly Service[];
   readonly #containers: readonly Service[];
   #interfaces: ReturnType<typeof ownInterfaces> | undefined;
+  #variables: Map<string, readonly string[]> | undefined;
 
   constructor(services: readonly Service[], interfaces?: ReturnType<typeof ownInterfaces>) {
     this.services = services;
@@ -79,6 +80,15 @@ export class ServiceMap {
       const { name = '' } = other?.wiring ?? {};
       return other?.wiring.kind === kind && (requires.includes(name) || requires.includes(name.replace(/@.+|\/\d+$/, '')));
     });
+  }
+
+  /** True if several services have this variable with this value. */
+  isShared([name, value]: readonly [string, string]): boolean {
+    this.#variables ??= Map.groupBy(
+      this.services.flatMap(({ view }) => Object.entries(view.managed.instance.env).map((each) => each.join('='))),
+      String,
+    );
+    return (this.#variables.get(`${name}=${value}`)?.length ?? 0) > 1;
   }
 
   #named(host: string, from: SubjectView): Service | undefined {

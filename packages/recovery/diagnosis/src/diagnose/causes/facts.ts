@@ -97,6 +97,8 @@ export interface TrafficFacts {
   readonly resolved: Readonly<Record<string, string>>;
   /** The unit or container of this host to which each address, socket or host name leads. */
   readonly subjects?: Readonly<Record<string, string>>;
+  /** Those of them that lead to a service which it was seen to call, under whatever name. */
+  readonly seen?: readonly string[];
 }
 
 export interface DiskFacts {

@@ -85,7 +85,7 @@ function callsOf(
   isWaiting: boolean,
   away: readonly string[],
 ): Outlook['calls'] {
-  const { machine = '', declared = [], resolved = {}, subjects = {} } = facts.traffic ?? {};
+  const { machine = '', declared = [], resolved = {}, subjects = {}, seen = [] } = facts.traffic ?? {};
   // The name of a container that is down does not resolve, and such an error has no port.
   const calledIn = (error: LoggedError): readonly string[] => [
     ...mentionsOf(error),
@@ -106,7 +106,7 @@ function callsOf(
     ];
     const sign = signs.find(([, holds]) => holds)?.[0];
     const namedAt = errors.filter((error) => calledIn(error).includes(address)).map(({ lastAt }) => lastAt);
-    const isKnown = peer !== undefined || declared.includes(address);
+    const isKnown = peer !== undefined || declared.includes(address) || seen.includes(address);
     return {
       address: onMachine(resolved[address] ?? address, machine),
       ...(Object.hasOwn(subjects, address) && { subject: subjects[address] }),

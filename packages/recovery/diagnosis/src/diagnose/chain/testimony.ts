@@ -106,9 +106,8 @@ export function testimonyOf(
   });
   const byAddress = found.flatMap(({ call, address, callees }) =>
     callees.map(
-      ({ subject, component, listens }): Lead => ({
+      ({ subject, listens }): Lead => ({
         ...call,
-        isKnown: call.isKnown || own.calls.includes(component),
         subject,
         address: listenersFor(address).find((each) => listens.includes(each)),
       }),
