@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { CHECKOUT, Machine } from './machine.js';
 import { conditionsOf } from './watched.js';
 
-const SOON = { timeout: 120_000, interval: 2000 };
+const SOON = { timeout: 90_000, interval: 3000 };
 
 /** What the server on each port calls. */
 const SERVERS = {

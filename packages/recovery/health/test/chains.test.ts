@@ -62,3 +62,9 @@ test('the page about a link that fails some clients covers the one that then fai
   const nginx = conditions.find(({ name }) => name === 'nginx');
   expect(covers({ conditions: ['component/app'], isOutage: false }, nginx, conditions)).toBe(true);
 });
+
+test('a database that is back is not blamed for a caller whose next client has not come yet', () => {
+  const { rootCause } = tracedToDb('app');
+  const app = fails('fails-all', { rootCause: { ...rootCause, confidence: 'confirmed', code: 'cause.dependency-down.unreachable' } });
+  expect(conditionsOf({ app }).find(({ name }) => name === 'db')?.state).toBe('ok');
+});

@@ -8,6 +8,8 @@ import { conditionId, type HealthCondition, reasonIn } from './condition.js';
 import { withJointOutages } from './joint-outages.js';
 import type { KnownSubject } from './subjects.js';
 
+const ABOUT_ABSENCE: ReadonlySet<unknown> = new Set(['cause.dependency-down', 'cause.dependency-down.unreachable', 'cause.chain.absent']);
+
 export function withRootCauses(
   components: readonly HealthCondition[],
   subjects: readonly KnownSubject[],
@@ -19,7 +21,7 @@ export function withRootCauses(
     if (own.state === 'ok')
       return withBlame(
         own,
-        callers.filter((each) => blamedBy(each) === own.name && isCertain(each)),
+        callers.filter((each) => blamedBy(each) === own.name && isCertain(each) && !awaitsNextClient(each)),
       );
     const failing = instances.filter(isFailing);
     // An instance that has not been examined yet is taken to fail like the others.
@@ -39,6 +41,12 @@ export function withRootCauses(
 /** A chain that is only likely joins the pages, but marks no healthy dependency as degraded. */
 const isCertain = ({ rootCause }: KnownSubject): boolean =>
   rootCause?.confidence === 'confirmed' || (rootCause?.chain?.length === 2 && rootCause.chain[0]?.confidence === 'confirmed');
+
+/** It could not reach a dependency that is back, and only its next clients will show that it is well too. */
+const awaitsNextClient = ({ clients, rootCause }: KnownSubject): boolean =>
+  clients !== undefined &&
+  clients !== 'serves' &&
+  [rootCause?.code, ...(rootCause?.chain ?? []).map(({ code }) => code)].some((code) => ABOUT_ABSENCE.has(code));
 
 /** It would still fail if its dependency came back, so it needs a page of its own. A job may be what creates a missing file. */
 const failsApart = ({ rootCause: own }: KnownSubject, dependency: readonly KnownSubject[]): boolean =>
