@@ -9,10 +9,9 @@ import type {
   ServiceState,
 } from './owner.js';
 import { cgroupOf } from './service-processes.js';
-import { slotOf } from './swarm-tasks.js';
+import { type Labels, slotOf } from './swarm-tasks.js';
 import { splitVariables } from './unit-declaration.js';
 
-export type Labels = Readonly<Record<string, string | undefined>>;
 type Bindings = Readonly<Record<string, readonly { HostIp: string; HostPort: string }[] | null>>;
 
 /** An entry of `/containers/json`. */

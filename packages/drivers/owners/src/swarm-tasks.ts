@@ -1,9 +1,10 @@
 // Swarm does not restart a container. It replaces the task of a slot with a new one, here or on another node, and keeps the
 // containers of the last few. So the slot is the service, and a container that has been replaced is no failure.
 import { parseJson } from '@reknit/base';
-import type { Labels } from './container-state.js';
 import type { DockerApi } from './docker-api.js';
 import type { ServiceState } from './owner.js';
+
+export type Labels = Readonly<Record<string, string | undefined>>;
 
 const SWARM = 'com.docker.swarm.';
 /** By default Swarm starts the next task after 5 s. It may have to pull the image first. */

@@ -1,11 +1,9 @@
 // Catches the units that make brief calls. The kernel lists a closed connection for a minute, but no longer says whose it was. So for
 // a few seconds this follows the machine's count of sockets. Whenever that changes, it notes who holds which socket, and reads the
 // tables. A connection that is seen in both proves a call.
-import { closeSync, openSync, readSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
-import { readText } from '@reknit/linux';
+import { readSlowProcFile, readText } from '@reknit/linux';
 import { cgroupOf, pidsOf } from '@reknit/owners';
 import { descriptorsOf } from '../descriptors.js';
 import type { Service } from './service-map.js';
@@ -39,6 +37,8 @@ interface Caller {
 const cpuOf = ({ cgroup }: Caller): string =>
   readText(`/sys/fs/cgroup${cgroup}/cpu.stat`) || readText(`/sys/fs/cgroup/unified${cgroup}/cpu.stat`);
 
+const countSockets = (): number => Number(/\d+/.exec(readText('/proc/self/net/sockstat'))?.[0] ?? 0);
+
 /** A brief connection is over before the descriptors of all services have been read, so the idle ones are left out. */
 async function activeAmong(services: readonly Service[]): Promise<readonly Caller[]> {
   const callers = services.flatMap((service) => {
@@ -67,13 +67,7 @@ export function newUnixCalls(
 
 export async function watchBriefCalls(options: BriefCallsOptions): Promise<void> {
   const callers = await activeAmong(options.callers);
-  if (callers.length === 0) return;
-  const counts = openSync('/proc/self/net/sockstat', 'r');
-  try {
-    await new Watch(callers, options).run(counts);
-  } finally {
-    closeSync(counts);
-  }
+  if (callers.length > 0) await new Watch(callers, options).run();
 }
 
 class Watch {
@@ -93,12 +87,10 @@ class Watch {
     this.#old = new Set(this.#holders.keys());
   }
 
-  async run(counts: number): Promise<void> {
-    const [buffer, until] = [Buffer.alloc(32), performance.now() + WATCH_MS_MAX];
-    const countNow = (): number =>
-      Number.parseInt(buffer.toString('latin1', 'sockets: used '.length, readSync(counts, buffer, 0, buffer.length, 0)), 10);
-    for (let last = countNow(); performance.now() < until && !this.#isSpent && !this.#options.isDone(); await sleep(POLL_MS)) {
-      const count = countNow();
+  async run(): Promise<void> {
+    const until = performance.now() + WATCH_MS_MAX;
+    for (let last = countSockets(); performance.now() < until && !this.#isSpent && !this.#options.isDone(); await sleep(POLL_MS)) {
+      const count = countSockets();
       // Another thread reads the table, so that the descriptors are seen meanwhile.
       if (count > last) this.#reading ??= this.#readTables().finally(() => (this.#reading = undefined));
       if (count !== last) this.#sample();
@@ -128,7 +120,7 @@ class Watch {
 
   async #readTables(): Promise<void> {
     const names = this.#options.hasIpv6 ? ['tcp', 'tcp6'] : ['tcp'];
-    const text = (await Promise.all(names.map((name) => readFile(`/proc/self/net/${name}`, 'latin1').catch(() => '')))).join('');
+    const text = (await Promise.all(names.map((name) => readSlowProcFile(process.pid, `net/${name}`)))).join('');
     this.#spent.tables += names.length;
     this.#spent.bytes += text.length;
     for (const { target = '', remote, isIncoming } of connectionsIn(text)) if (!isIncoming) this.#tell(target, remote);

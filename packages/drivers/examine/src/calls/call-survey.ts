@@ -138,7 +138,7 @@ export class CallSurvey {
         if (name !== componentOf(caller) && open.delete(name)) this.#plan.noteCaught(name, now);
       },
     })
-      // A kernel without these files shows no brief calls.
+      // Nobody waits for it, and a failure only leaves these calls unknown.
       .catch(() => undefined)
       .finally(() => (this.watching = undefined));
   }
