@@ -32,6 +32,7 @@ if (kind === 'pool') await logIn({ path: words[0] }, (socket) => socket.on('erro
 createServer(async (_, answer) => {
   try {
     await CALLS[kind]?.(...words);
+    console.log('request done');
     answer.end();
   } catch (error) {
     console.error('request failed:', error.stack);

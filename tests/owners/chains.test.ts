@@ -74,17 +74,17 @@ async function newPages(): Promise<readonly string[]> {
   return [...Map.groupBy(problems, ({ incident }) => incident).values()].map((all) => all.at(-1).text);
 }
 
-/** Waits until all links fail and the pages tell of the roots, and returns all pages up to the recovery. */
+/** Waits until the front of each chain fails and the pages tell of the roots, and returns all pages up to the recovery. */
 async function outage(fault: string, cure: string, roots: readonly RegExp[]): Promise<readonly string[]> {
   await machine.run(`: >pages; ${fault}`);
   try {
     await vi.waitFor(async () => {
       expect(await newPages()).toEqual(expect.arrayContaining(roots.map((each) => expect.stringMatching(each))));
       const failing = Object.entries(await conditionsOf(machine)).flatMap(([name, state]) => (state === 'ok' ? [] : name));
-      expect(failing).toEqual(expect.arrayContaining(['nginx', 'app', 'report', 'gateway', 'shop-web', 'shop-api']));
+      expect(failing).toEqual(expect.arrayContaining(['nginx', 'gateway']));
     }, SOON);
-    // A link that got a page of its own would get it after 10 s.
-    await machine.run('sleep 15');
+    // The links notice one after another, and one that got a page of its own would get it 10 s later.
+    await machine.run('sleep 20');
   } finally {
     console.log(await machine.run('reknit status || true'), (await newPages()).join('\n\n'));
     await machine.run(cure);

@@ -100,5 +100,5 @@ it('takes neither a job that has finished nor a task that Swarm has replaced for
   await vi.waitFor(() => machine.run('reknit status'), SOON);
   expect(await incidentsOf(machine)).toEqual(['web1-1']);
   const { code, services } = await look();
-  expect([code, Object.keys(services)]).toEqual([0, ['web.1']]);
+  expect([code, Object.keys(services).filter((name) => name.startsWith('web'))]).toEqual([0, ['web.1']]);
 });

@@ -25,10 +25,16 @@ export const machineId = (): string =>
 export const isWildcard = (address: string): boolean => ['0.0.0.0', '::'].includes(hostOf(address));
 
 /** Docker gives its bridges the same addresses on every machine. */
-export const ownInterfaces = (): readonly { readonly address: string; readonly isBridge: boolean }[] =>
+const ownInterfaces = (): readonly { readonly address: string; readonly isBridge: boolean }[] =>
   Object.entries(attempt(networkInterfaces) ?? {}).flatMap(([name, all = []]) =>
     all.map(({ address }) => ({ address, isBridge: /^(?:docker\d|docker_gwbridge|br-[\da-f]{12})$/.test(name) })),
   );
+
+/** Node.js leaves out a bridge without containers, although others reach the machine at its address. The routes have it. */
+export function ownAddresses(): ReturnType<typeof ownInterfaces> {
+  const routed = readText('/proc/self/net/fib_trie').matchAll(/-- ([\d.]+)\n +\/32 host LOCAL/g);
+  return [...ownInterfaces(), ...routed.map(([, address]) => ({ address: address!, isBridge: false }))];
+}
 
 /** Returns the addresses at which a listener is reached. */
 export function reachedAt(listener: string): readonly string[] {

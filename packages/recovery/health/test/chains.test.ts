@@ -1,5 +1,5 @@
 // nginx → app → db as units without probes, whose clients show their failures. Each outage must be one page.
-import { deriveConditions } from '@reknit/health';
+import { blamesOn, deriveConditions } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { covers, duePages, followEpisodes } from '../src/pages/paging.js';
 
@@ -67,4 +67,9 @@ test('a database that is back is not blamed for a caller whose next client has n
   const { rootCause } = tracedToDb('app');
   const app = fails('fails-all', { rootCause: { ...rootCause, confidence: 'confirmed', code: 'cause.dependency-down.unreachable' } });
   expect(conditionsOf({ app }).find(({ name }) => name === 'db')?.state).toBe('ok');
+});
+
+test('a link without a probe that only passes a failure on is no suspect', () => {
+  const conditions = conditionsOf({ db: STOPPED, nginx: fails('fails-all', tracedToDb('nginx', 'app')) });
+  expect(blamesOn(conditions, conditions)).toEqual([]);
 });

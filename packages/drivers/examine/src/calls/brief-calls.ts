@@ -123,7 +123,8 @@ class Watch {
     const text = (await Promise.all(names.map((name) => readSlowProcFile(process.pid, `net/${name}`)))).join('');
     this.#spent.tables += names.length;
     this.#spent.bytes += text.length;
-    for (const { target = '', remote, isIncoming } of connectionsIn(text)) if (!isIncoming) this.#tell(target, remote);
+    for (const { target, remote, isIncoming } of connectionsIn(text))
+      if (target !== undefined && !isIncoming) this.#tell(target, remote);
   }
 
   #tell(target: string, called: string): void {

@@ -1,7 +1,7 @@
 // Tells where an address leads from the point of view of one caller. A container has its own loopback and its own names, its address
 // changes with each start, and every host numbers its containers alike. So calls to containers are resolved here, on their host.
 import { hostOf, onMachine, portOf } from '@reknit/diagnosis/causes';
-import { machineId, ownInterfaces } from '../addresses.js';
+import { machineId, ownAddresses } from '../addresses.js';
 import type { Habits } from '../habits.js';
 import type { SubjectView } from '../subject-view.js';
 
@@ -35,13 +35,13 @@ const runningFirst = (all: readonly Service[]): Service | undefined =>
 export class ServiceMap {
   readonly services: readonly Service[];
   readonly #containers: readonly Service[];
-  #interfaces: ReturnType<typeof ownInterfaces> | undefined;
+  #own: ReturnType<typeof ownAddresses> | undefined;
   #variables: Map<string, readonly string[]> | undefined;
 
-  constructor(services: readonly Service[], interfaces?: ReturnType<typeof ownInterfaces>) {
+  constructor(services: readonly Service[], own?: ReturnType<typeof ownAddresses>) {
     this.services = services;
     this.#containers = services.filter(({ view }) => view.owned?.wiring.kind === 'container');
-    this.#interfaces = interfaces;
+    this.#own = own;
   }
 
   /** @param called `host:port`, a host alone, or the path of a Unix socket */
@@ -56,7 +56,7 @@ export class ServiceMap {
     if (port === undefined) return { container };
     if (container !== undefined) return { container, address: `${address}:${port}@${machineId()}` };
     if (host.startsWith('127.')) return isApart ? {} : this.#onThisMachine(onMachine(called, machineId()), port);
-    const isOwn = (this.#interfaces ??= ownInterfaces()).some(
+    const isOwn = (this.#own ??= ownAddresses()).some(
       (each) => each.address === host && (each.isBridge || from.owned !== undefined),
     );
     return isOwn || host === HOST_ALIAS ? this.#onThisMachine(called, port) : { address: called };

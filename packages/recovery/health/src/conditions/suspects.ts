@@ -11,6 +11,10 @@ export interface Blame {
 
 const isSound = ({ kind, state }: HealthCondition): boolean => kind === 'component' && state === 'ok';
 
+const isUnprobed = ({ code }: HealthCondition): boolean => code === 'component.unprobed' || code === 'component.serving';
+/** Without a probe, nothing contradicts the chain, which names such a link already. */
+const passesOn = (name: string, { chain = [] }: RootCause): boolean => chain.slice(1, -1).some(({ component }) => component === name);
+
 /** Finds the failures that are put down to one of these components, although it passes its probes. */
 export function blamesOn(
   named: readonly HealthCondition[],
@@ -23,6 +27,7 @@ export function blamesOn(
     .flatMap((callee) =>
       callers
         .filter(({ rootCause }) => rootCause !== undefined && isBlamed(callee.name, instancesOf(callee), rootCause))
+        .filter(({ rootCause }) => !isUnprobed(callee) || !passesOn(callee.name, rootCause!))
         .map((caller) => ({ callee, caller })),
     );
 }

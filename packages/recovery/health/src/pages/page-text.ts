@@ -80,12 +80,12 @@ function wordProblem(story: Story): string {
     ['Reknit', handlingOf(story, told)],
     ['waiting', waiting],
     ...(probe?.hasBody ? [probeRow] : []),
+    ['chain', chain.length > 2 ? namesIn(chain).join(' → ') : undefined],
     ['log', errors[1]],
     ...(rootCause === undefined ? [status] : []),
     ['system', system],
     ...(probe?.hasBody ? [] : [probeRow]),
     ...(rootCause === undefined ? [] : [status]),
-    ['chain', chain.length > 2 ? namesIn(chain).join(' → ') : undefined],
   ]);
 }
 
