@@ -65,7 +65,9 @@ test('the page about a link that fails some clients covers the one that then fai
 
 test('a database that is back is not blamed for a caller whose next client has not come yet', () => {
   const { rootCause } = tracedToDb('app');
-  const app = fails('fails-all', { rootCause: { ...rootCause, confidence: 'confirmed', code: 'cause.dependency-down.unreachable' } });
+  const app = fails('fails-all', {
+    rootCause: { ...rootCause, confidence: 'confirmed', code: 'cause.dependency-down.unreachable' },
+  });
   expect(conditionsOf({ app }).find(({ name }) => name === 'db')?.state).toBe('ok');
 });
 

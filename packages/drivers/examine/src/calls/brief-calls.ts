@@ -89,7 +89,11 @@ class Watch {
 
   async run(): Promise<void> {
     const until = performance.now() + WATCH_MS_MAX;
-    for (let last = countSockets(); performance.now() < until && !this.#isSpent && !this.#options.isDone(); await sleep(POLL_MS)) {
+    for (
+      let last = countSockets();
+      performance.now() < until && !this.#isSpent && !this.#options.isDone();
+      await sleep(POLL_MS)
+    ) {
       const count = countSockets();
       // Another thread reads the table, so that the descriptors are seen meanwhile.
       if (count > last) this.#reading ??= this.#readTables().finally(() => (this.#reading = undefined));

@@ -8,7 +8,11 @@ import { conditionId, type HealthCondition, reasonIn } from './condition.js';
 import { withJointOutages } from './joint-outages.js';
 import type { KnownSubject } from './subjects.js';
 
-const ABOUT_ABSENCE: ReadonlySet<unknown> = new Set(['cause.dependency-down', 'cause.dependency-down.unreachable', 'cause.chain.absent']);
+const ABOUT_ABSENCE: ReadonlySet<unknown> = new Set([
+  'cause.dependency-down',
+  'cause.dependency-down.unreachable',
+  'cause.chain.absent',
+]);
 
 export function withRootCauses(
   components: readonly HealthCondition[],

@@ -13,7 +13,8 @@ const isSound = ({ kind, state }: HealthCondition): boolean => kind === 'compone
 
 const isUnprobed = ({ code }: HealthCondition): boolean => code === 'component.unprobed' || code === 'component.serving';
 /** Without a probe, nothing contradicts the chain, which names such a link already. */
-const passesOn = (name: string, { chain = [] }: RootCause): boolean => chain.slice(1, -1).some(({ component }) => component === name);
+const passesOn = (name: string, { chain = [] }: RootCause): boolean =>
+  chain.slice(1, -1).some(({ component }) => component === name);
 
 /** Finds the failures that are put down to one of these components, although it passes its probes. */
 export function blamesOn(
@@ -22,14 +23,12 @@ export function blamesOn(
   instancesOf: (component: HealthCondition) => readonly string[] = () => [],
 ): readonly Blame[] {
   const callers = problemsAmong(all);
-  return named
-    .filter(isSound)
-    .flatMap((callee) =>
-      callers
-        .filter(({ rootCause }) => rootCause !== undefined && isBlamed(callee.name, instancesOf(callee), rootCause))
-        .filter(({ rootCause }) => !isUnprobed(callee) || !passesOn(callee.name, rootCause!))
-        .map((caller) => ({ callee, caller })),
-    );
+  return named.filter(isSound).flatMap((callee) =>
+    callers
+      .filter(({ rootCause }) => rootCause !== undefined && isBlamed(callee.name, instancesOf(callee), rootCause))
+      .filter(({ rootCause }) => !isUnprobed(callee) || !passesOn(callee.name, rootCause!))
+      .map((caller) => ({ callee, caller })),
+  );
 }
 
 /** A cause may also name the instance that holds the connections or the lock of a service. */
