@@ -22,9 +22,9 @@ function age(ms: number): string {
 }
 
 function verdictOf(paint: Paint, service: LookedService, now: number): string {
-  const { state, reason, since, rootCause, waiting } = service;
-  if (state === 'healthy' || state === 'running')
-    return `${state === 'healthy' ? paint.green(state) : state}, ${reason}${waiting === undefined ? '' : paint.dim(`; ${waiting}`)}`;
+  const { state, reason, since, rootCause, waiting, failedRequests } = service;
+  const seen = [waiting, failedRequests].flatMap((fact) => (fact === undefined ? [] : paint.dim(`; ${fact}`))).join('');
+  if (state === 'healthy' || state === 'running') return `${state === 'healthy' ? paint.green(state) : state}, ${reason}${seen}`;
   if (!isBroken(service)) return paint.dim(reason);
   const how = state === 'down' && since !== undefined ? `down for ${age(now - since)}` : state;
   return `${paint.red(how)}: ${rootCause === undefined ? reason : describeRootCause(rootCause)}`;

@@ -125,6 +125,7 @@ export const MACHINE_OUTPUTS = {
         ),
         reason: text(),
         waiting: v.optional(text('the connections or requests that wait for it now, which may be in order')),
+        failedRequests: v.optional(text('the failures at the end of its access log, if they prove no outage')),
         since: v.optional(TIME),
         rootCause: v.optional(ROOT_CAUSE),
         facts: v.optional(list(BASE_FACT)),

@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { attempt } from '@reknit/base';
 import { canonicalAddress, hostOf, onMachine, portOf } from '@reknit/diagnosis/causes';
 import { machineBoot, REMOTE, readLink, readText, within } from '@reknit/linux';
-import type { Descriptor } from './descriptors.js';
+import type { Descriptor, TcpSocket } from './descriptors.js';
 
 /** Each address of a listener travels in every report of its host. */
 const INTERFACES_MAX = 4;
@@ -63,4 +63,14 @@ export async function resolveNames(declared: readonly string[]): Promise<Readonl
     return [[address, canonicalAddress(`${found.family === 6 ? `[${found.address}]` : found.address}:${portOf(address)}`)]];
   });
   return Object.fromEntries((await Promise.all(pairs)).flat());
+}
+
+/** A listener on all addresses serves this one only if it is an address of this host. */
+export function listenerAt(address: string, sockets: readonly TcpSocket[]): TcpSocket | undefined {
+  const host = address.slice(0, address.lastIndexOf(':') + 1);
+  const isHere = host.startsWith('127.') || sockets.some(({ local }) => local.startsWith(host));
+  return sockets.find(
+    ({ state, local, localPort }) =>
+      state === 'listening' && localPort === portOf(address) && (local === address || (isHere && isWildcard(local))),
+  );
 }

@@ -1,4 +1,4 @@
-export { isNamedAccessLog } from './access-logs.js';
+export { ACCESS_LOGS_MAX, isNamedAccessLog, pastRequests, requestsIn } from './access-logs.js';
 export { isWildcard, machineId, reachedAt } from './addresses.js';
 export { PathNotices } from './closed-paths.js';
 export { CONFIG_FILE } from './declared.js';
@@ -6,7 +6,7 @@ export { type ExaminedInstance, ownOutputFrom } from './examined-instance.js';
 export { Examiner } from './examiner.js';
 export { inspectProgram, isJudgedByFiles } from './inspect-program.js';
 export { timeOfLine } from './line-time.js';
-export { LogSource } from './log-source.js';
+export { LogSource, withoutColours } from './log-source.js';
 export { lookAtQueues } from './look-at-queues.js';
 export { MachineChecks, type MachineChecksOptions, type MachineSettings } from './machine/machine-checks.js';
 export type { MachineService } from './machine/survey.js';

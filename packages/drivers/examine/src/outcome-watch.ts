@@ -23,7 +23,7 @@ const LINES_MAX = 200;
 /** The requests of a reading are spread over the time since the last one, and over at most this time. */
 const SPREAD_MS_MAX: Millis = 5000;
 /** For this long after its last line, its logs are read often. */
-const ACTIVE_MS: Millis = 5 * 60_000;
+const ACTIVE_MS: Millis = 60_000;
 
 interface Batch {
   readonly log: string;

@@ -31,6 +31,12 @@ export class Polls {
     this.due = undefined;
   }
 
+  /** True if at least half of the looks before this moment found a request open to that address. One slow answer is no poll. */
+  isMostlyOpenAt(address: string, before: number): boolean {
+    const looks = this.#looks.filter(({ at }) => at <= before);
+    return looks.length > 0 && 2 * looks.filter(({ addresses }) => addresses.includes(address)).length >= looks.length;
+  }
+
   /** Returns the most requests that were seen open to that address before this moment. */
   usualAt(address: string, before: number): number {
     const counts = this.#looks.map(({ at, addresses }) =>

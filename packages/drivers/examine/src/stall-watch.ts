@@ -12,6 +12,7 @@ import {
 } from '@reknit/diagnosis/causes';
 import type { Variable } from '@reknit/launch';
 import type { ClientEvidence, ClientsFailed } from '@reknit/model';
+import { listenerAt } from './addresses.js';
 import {
   descriptorsOf,
   otherProcess,
@@ -23,10 +24,11 @@ import {
 } from './descriptors.js';
 import { readOpenRequests } from './open-requests.js';
 import type { Polls } from './polls.js';
-import { listenerAt } from './waiting-facts.js';
 
 /** A look is dear, and an idle worker is silent for hours. So the pause after a look grows with the time since the last line. */
 const LOOK_PAUSE = { msMin: 4500, shareOfSilence: 1 / 8, msMax: 300_000, whileStalledMs: 20_000 };
+/** The last line may have been written this long before it was read, and the stuck call was open meanwhile. */
+const READ_LATE_MS: Millis = 5500;
 /** A connection that has sent no more than this is new, and has at most had its TLS handshake. */
 const FIRST_REQUEST_PACKETS_MAX = 4;
 
@@ -141,7 +143,7 @@ async function callsAmong(
     if (request === undefined && state !== 'connecting') continue;
     const known = looks.servers.get(address) ?? {
       server: await kindAt(address, sockets, scope),
-      isUsual: scope.polls.usualAt(address, looks.silence.since) > 0,
+      isUsual: scope.polls.isMostlyOpenAt(address, looks.silence.since - READ_LATE_MS),
     };
     looks.servers.set(address, known);
     const farEnd = sockets.find((each) => each.local === address && each.remote === local);

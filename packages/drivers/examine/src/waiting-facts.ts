@@ -10,7 +10,6 @@ import {
   isNearLimit,
   isWaiting,
   type OtherProcess,
-  portOf,
   QUEUE_MIN,
   says,
   type ThreadWaits,
@@ -18,7 +17,7 @@ import {
 } from '@reknit/diagnosis/causes';
 import { readProcFile } from '@reknit/linux';
 import { isFront } from '@reknit/proxy';
-import { isWildcard } from './addresses.js';
+import { listenerAt } from './addresses.js';
 import type { Neighbour } from './dependency-facts.js';
 import { type OwnSockets, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
 import { type OpenRequest, readOpenRequests } from './open-requests.js';
@@ -62,16 +61,6 @@ export async function awaitedServers(scope: WaitingScope): Promise<readonly Awai
     return isUsual ? [] : { address, connections: waits.length, waitedMs, isUnread };
   });
   return servers.sort((a, b) => b.connections - a.connections).slice(0, SERVERS_MAX);
-}
-
-/** A listener on all addresses serves this one only if it is an address of this host. */
-export function listenerAt(address: string, sockets: readonly TcpSocket[]): TcpSocket | undefined {
-  const host = address.slice(0, address.lastIndexOf(':') + 1);
-  const isHere = host.startsWith('127.') || sockets.some(({ local }) => local.startsWith(host));
-  return sockets.find(
-    ({ state, local, localPort }) =>
-      state === 'listening' && localPort === portOf(address) && (local === address || (isHere && isWildcard(local))),
-  );
 }
 
 /** The client ends of some connections to one server. */

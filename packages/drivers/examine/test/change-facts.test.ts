@@ -177,3 +177,21 @@ test('requests that were open while a program was well are usual, but not those 
   }
   expect([polls.usualAt(socket.remote, 5000), polls.usualAt(socket.remote, 9000)]).toEqual([1, 3]);
 });
+
+test('one slow answer among several looks does not make a server one that is polled', () => {
+  const polls = new Polls();
+  const socket = {
+    target: 'a',
+    state: 'established',
+    localPort: 1,
+    local: '',
+    remote: 'api:80',
+    unread: 0,
+    retransmits: 0,
+  } as const;
+  for (const at of [0, 1000, 3000, 7000, 15_000]) {
+    polls.noteSurvey(7, { at, outgoing: [socket], networkPid: undefined });
+    if (polls.due) polls.noteLook(at < 7000 ? [] : [{ target: 'a', waitedMs: 900, isFollowUp: false, packets: 1 }]);
+  }
+  expect([0, 7000, 15_000].map((before) => polls.isMostlyOpenAt('api:80', before))).toEqual([false, false, true]);
+});

@@ -34,7 +34,7 @@ interface ExamineOptions extends LookOptions {
   /** What the caller knows to be wrong with components that run. */
   readonly symptoms?: ReadonlyMap<string, string>;
   /** What their clients were seen to meet. */
-  readonly queues?: ReadonlyMap<string, { readonly failure?: ClientsFailed | undefined }>;
+  readonly failures?: ReadonlyMap<string, ClientsFailed>;
 }
 
 interface Watched {
@@ -82,7 +82,7 @@ export const examineOwned = (
         report,
         ...(await examine(watched, subject, report, ended, {
           known: options.symptoms?.get(components[at]!.name),
-          clients: options.queues?.get(components[at]!.name)?.failure,
+          clients: options.failures?.get(components[at]!.name),
         })),
       })),
     ),

@@ -1,6 +1,6 @@
-export { lookAtQueues } from '@reknit/examine';
 export { examineOwned } from './examine-owned.js';
 export { lookAtCalls } from './look-at-calls.js';
+export { lookAtClients } from './look-at-clients.js';
 export { factsOfLook } from './look-facts.js';
 export { checkMachine } from './look-machine.js';
 export { OwnedDriver } from './owned-driver.js';

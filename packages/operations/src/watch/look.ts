@@ -4,29 +4,22 @@ import { means } from '@reknit/base/codes';
 import { conditionsOfMachine, type HealthCondition, judgeSubject, type SubjectFacts } from '@reknit/health';
 import { componentFor, isIgnoredService, machineSettingsOf } from '@reknit/host/agent';
 import type { Examination, RootCause } from '@reknit/model';
-import {
-  createOwners,
-  discover,
-  type FoundService,
-  type Lack,
-  type Owner,
-  type Owners,
-  pidsOf,
-  type ServiceState,
-} from '@reknit/owners';
+import { createOwners, discover, type FoundService, type Lack, type Owner, type Owners, type ServiceState } from '@reknit/owners';
 import type { Runtime } from '@reknit/runtime';
-import { checkMachine, commandForOutput, examineOwned, factsOfLook, lookAtQueues } from '@reknit/services';
+import { checkMachine, commandForOutput, examineOwned, factsOfLook, lookAtClients } from '@reknit/services';
 import { lacksOf, requireOwner } from './lacks.js';
 import { withExpiry } from './look-machine.js';
 import { type WatchSettings, watchSection } from './watch-settings.js';
 
 export interface LookedService extends FoundService {
-  /** `running` says nothing about whether it serves. Only its owner's health check makes it `healthy`. */
+  /** `running` may only mean that it has a process. Only its owner's health check makes it `healthy`. */
   readonly state: 'healthy' | 'running' | 'changing' | 'stopped' | 'failing' | 'down' | 'unknown';
   /** What shows that state, without secrets. */
   readonly reason: string;
   /** What waits for it now. One look cannot tell whether that is in order. */
   readonly waiting?: string | undefined;
+  /** The failures at the end of its access log, if they prove no outage. */
+  readonly failedRequests?: string | undefined;
   readonly since?: number | undefined;
   readonly rootCause?: RootCause | undefined;
   readonly facts?: Examination['facts'];
@@ -88,10 +81,12 @@ function isSuspect(state: ServiceState, { processes }: Runtime): boolean {
 
 /** Puts the judge's answer into the documented words of `--json`, which also tell whether there is a process or a health check. */
 function wordsFor(facts: SubjectFacts): Pick<LookedService, 'state' | 'reason'> {
-  const { state, reason } = judgeSubject(facts).health;
+  const { state, reason, clients } = judgeSubject(facts).health;
   const text = facts.detail?.text ?? reason?.text ?? 'it has finished';
+  if (clients === 'fails-some') return { state: 'failing', reason: text };
+  const unprobed = { state: 'running', reason: clients === 'serves' ? 'serving' : 'not probed' } as const;
   if (state === 'running' || state === 'degraded')
-    return facts.isProbed ? { state: 'healthy', reason: 'by its own health check' } : { state: 'running', reason: 'not probed' };
+    return facts.isProbed ? { state: 'healthy', reason: 'by its own health check' } : unprobed;
   if (means(facts.detail, 'job.runs')) return { state: 'running', reason: text };
   if (state === 'down') return { state: facts.phase === 'living' ? 'failing' : 'down', reason: text };
   return { state: state === 'starting' ? 'changing' : state === 'unknown' ? state : 'stopped', reason: text };
@@ -112,19 +107,20 @@ export async function lookAtMachine(
   const [lacks, states] = await Promise.all([lacksOf(owners, discovery), Promise.all(discovery.services.map(read))]);
   requireOwner(discovery, lacks);
   const { template, ignore } = watch;
-  const queues = await lookAtQueues(
-    discovery.services.flatMap(({ component: name }, index) => {
+  const looks = await lookAtClients(
+    discovery.services.flatMap(({ component: name, kind }, index) => {
       const state = states[index]!;
-      return state instanceof Error || state.phase !== 'running' || !state.pid
-        ? []
-        : { name, pid: state.pid, pids: () => pidsOf(state) };
+      return state instanceof Error ? [] : { name, owner: owners[kind], state };
     }),
+  );
+  const failures = new Map(
+    [...looks].flatMap(([name, { evidence }]) =>
+      evidence === undefined || evidence.treatment === 'serves' ? [] : [[name, evidence]],
+    ),
   );
   const suspects = discovery.services.flatMap((service, index) => {
     const state = states[index]!;
-    return state instanceof Error || !(isSuspect(state, runtime) || queues.get(service.component)?.failure)
-      ? []
-      : { service, state };
+    return state instanceof Error || !(isSuspect(state, runtime) || failures.has(service.component)) ? [] : { service, state };
   });
   const answered = discovery.services.flatMap((service, at) =>
     states[at] instanceof Error ? [] : { service, state: states[at]! },
@@ -136,13 +132,13 @@ export async function lookAtMachine(
   );
   const findings = await examineOwned(
     suspects.map(({ service }) => componentFor(template, service)),
-    { runtime, owners, symptoms, queues },
+    { runtime, owners, symptoms, failures },
   );
   const judged = discovery.services.map((service, index): LookedService => {
     const state = states[index]!;
     if (state instanceof Error) return { ...service, state: 'unknown', reason: state.message };
     const finding = findings.find(({ component }) => component === service.component);
-    const { failure: clients, waiting } = queues.get(service.component) ?? {};
+    const { evidence: clients, waiting, failedRequests } = looks.get(service.component) ?? {};
     const verdict = wordsFor({ ...factsOfLook(service.component, state, finding, symptoms.get(service.component)), clients });
     const details = {
       rootCause: finding?.examination?.rootCause,
@@ -153,7 +149,8 @@ export async function lookAtMachine(
     return {
       ...service,
       ...verdict,
-      ...(waiting && { waiting: waiting.text }),
+      ...(waiting && { waiting }),
+      ...(failedRequests && { failedRequests }),
       since: verdict.state === 'failing' ? undefined : (state.timed?.failure?.at ?? state.since),
       ...(isBroken(verdict) && details),
     };

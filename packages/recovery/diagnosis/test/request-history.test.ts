@@ -113,6 +113,16 @@ test('it is not said to serve by health checks, redirects, or successes before t
   expect(play([30, all('200 /')], [5, all('500 /')]).at(-1)?.evidence).toBeUndefined();
 });
 
+test('a new agent does not call it serving by the first successes after a past that ends with failures', () => {
+  const history = new RequestHistory();
+  history.learn([requestOf('200 /', 0), requestOf('500 /', 0)], 'access.log');
+  const after = (from: number) => {
+    history.add(Array.from({ length: 6 }, (_, second) => requestOf('200 /', from + 1000 * second)));
+    return history.judge(from + 6000)?.treatment;
+  };
+  expect([after(0), after(6000)]).toEqual([undefined, 'serves']);
+});
+
 test('a flood of new paths is bounded, and does not push out a path that has often succeeded', () => {
   const routes = new Routes();
   for (const at of [1, 2, 3]) routes.noteSuccess(requestOf('200 /pay', at), '', at);

@@ -4,7 +4,9 @@ import type { Route } from './routes.js';
 
 /** nginx logs this status for a client that has closed its connection before the answer. */
 export const CLIENT_GAVE_UP = 499;
-export const GATEWAY_TIMEOUT = 504;
+const GATEWAY_TIMEOUT = 504;
+
+export const isTimeout = (status: number | undefined): boolean => status === CLIENT_GAVE_UP || status === GATEWAY_TIMEOUT;
 
 /** A deploy may fail every request for this long. Only the failures outside the worst such span count. */
 const DEPLOY_MS: Millis = 15_000;
@@ -93,9 +95,7 @@ function isOneClientsDoing(outcomes: readonly Outcome[]): boolean {
 
 function mayBePolls(outcomes: readonly Outcome[], now: number): boolean {
   const failures = outcomes.filter(hasFailed);
-  const areTimeouts = failures.every(
-    ({ failure, route }) => (failure === CLIENT_GAVE_UP || failure === GATEWAY_TIMEOUT) && route === failures[0]!.route,
-  );
+  const areTimeouts = failures.every(({ failure, route }) => isTimeout(failure) && route === failures[0]!.route);
   return areTimeouts && failures.filter(({ at }) => now - at <= RECENT.ms).length < TIMEOUTS_MIN;
 }
 

@@ -8,9 +8,9 @@ import {
   CLIENT_GAVE_UP,
   type FailureSpell,
   failedShareOf,
-  GATEWAY_TIMEOUT,
   hasFailed,
   hasRecovered,
+  isTimeout,
   lastingSpell,
   type Outcome,
 } from './failure-spell.js';
@@ -26,6 +26,7 @@ const REMEMBERED_MS: Millis = 15 * 60_000;
 const ABANDONED_MS: Millis = 5 * 60_000;
 /** After this many failures in a row it is not said to serve, although it is not yet said to fail. */
 const DOUBTFUL_FAILURES = 3;
+const PROVING_SUCCESSES = 12;
 const SOURCE = 'access-log';
 
 export interface DatedRequest extends LoggedRequest {
@@ -50,7 +51,7 @@ export const isSuccess = ({ status }: LoggedRequest): boolean => status < 400 &&
 export const isServerError = ({ status }: LoggedRequest): boolean => status >= 500 && status !== 501 && status !== 505;
 
 const isFailureOf = ({ isPoll }: Route, request: LoggedRequest): boolean =>
-  request.status === CLIENT_GAVE_UP || request.status === GATEWAY_TIMEOUT ? !isPoll : isServerError(request);
+  isTimeout(request.status) ? !isPoll : isServerError(request);
 
 function kindOf(request: LoggedRequest, route: Route | undefined): keyof RequestCounts | undefined {
   if (request.status < 400) return isSuccess(request) && !route?.isHealthCheck ? 'successes' : undefined;
@@ -74,13 +75,17 @@ export class RequestHistory {
   readonly #routes: Routes = new Routes();
   #outcomes: readonly Outcome[] = [];
   #servedAt: number | undefined;
+  /** The past has ended with failures, for which an earlier agent may have paged. A few successes must not end that page. */
+  #successesOwed = 0;
   #standing: StandingFailure | undefined;
 
   /** These requests are older than anything that is judged. They only tell which routes used to succeed. */
   learn(requests: readonly LoggedRequest[], log: string): void {
-    for (const request of requests)
-      if (isSuccess(request)) this.#routes.noteSuccess(request, log, 0);
-      else if (request.status === CLIENT_GAVE_UP) this.#noteFailure(request, log);
+    for (const [index, request] of requests.entries()) {
+      const route = isSuccess(request) ? this.#routes.noteSuccess(request, log, 0) : this.#noteFailure(request, log);
+      const isRecent = index >= requests.length - PROVING_SUCCESSES;
+      if (isRecent && route !== undefined && isFailureOf(route, request)) this.#successesOwed = PROVING_SUCCESSES;
+    }
   }
 
   add(requests: readonly DatedRequest[]): RequestCounts {
@@ -93,6 +98,7 @@ export class RequestHistory {
       if (kind !== undefined) counts[kind] += weight;
       if (kind === 'successes') this.#servedAt = at;
       if (route === undefined || !(isSuccess(request) || isFailureOf(route, request))) continue;
+      if (this.#successesOwed > 0) this.#successesOwed = isSuccess(request) ? this.#successesOwed - 1 : PROVING_SUCCESSES;
       const client = hashOf(request.address + request.agent);
       added.push({ at, weight, client, route, failure: isSuccess(request) ? undefined : status });
     }
@@ -106,7 +112,7 @@ export class RequestHistory {
     if (this.#standing !== undefined || this.#outcomes.some(hasFailed)) this.#standing = this.#follow(now);
     if (this.#standing !== undefined) return this.#standing.evidence;
     const last = this.#outcomes.slice(-DOUBTFUL_FAILURES);
-    const isDoubtful = last.length === DOUBTFUL_FAILURES && last.every(hasFailed);
+    const isDoubtful = this.#successesOwed > 0 || (last.length === DOUBTFUL_FAILURES && last.every(hasFailed));
     return this.#servedAt === undefined || isDoubtful ? undefined : { source: SOURCE, treatment: 'serves', at: this.#servedAt };
   }
 
@@ -129,6 +135,7 @@ export class RequestHistory {
     const isAbandoned = (this.#servedAt ?? at) - at >= ABANDONED_MS;
     if (!isAbandoned && !hasRecovered(own, { share: standing.share, shareMin: SHARE.ofAll }))
       return { ...standing, evidence: { ...standing.evidence, at } };
+    this.#successesOwed = 0;
     this.#outcomes = this.#outcomes.filter((each) => !hasFailed(each) || !standing.routes.has(each.route));
     if (known !== undefined && !isAbandoned) this.#servedAt = Math.max(this.#servedAt ?? 0, own.at(-1)!.at);
     return undefined;
@@ -146,10 +153,12 @@ function failureIn(outcomes: readonly Outcome[], now: number, known: StandingFai
   const routes = new Set(failures.map(({ route }) => route));
   const beside = ofClients.filter(({ at }) => at >= spell.since && at <= failures.at(-1)!.at);
   const share = failedShareOf(beside);
+  const status = commonest(failures.map(({ failure }) => failure!));
   const evidence: ClientsFailed = {
     source: SOURCE,
     treatment: share >= SHARE.down ? 'fails-all' : 'fails-some',
-    reason: describe(commonest(failures.map(({ failure }) => failure!)), share),
+    reason: describe(status, share),
+    ...(isTimeout(status) && { manner: 'wait' }),
     since: known?.evidence.since ?? spell.since,
     at: failures.at(-1)!.at,
   };
