@@ -1,5 +1,5 @@
 // Reads the access logs that a service holds open: what they gain, also across a rotation, and samples of their past.
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import type { TailPosition } from '@reknit/diagnosis';
 import { AccessLineReader, type DatedRequest, isSuccess, type LoggedRequest } from '@reknit/diagnosis/causes';
 import type { Mount } from '@reknit/linux';
@@ -66,7 +66,7 @@ async function rotationsOf(path: string, mount: Mount): Promise<readonly string[
   return own
     .sort((a, b) => rankOf(b) - rankOf(a) || (a < b ? 1 : -1))
     .slice(0, ROTATED_NAMES_MAX)
-    .map((each) => join(directory, each));
+    .map((each) => `${directory}/${each}`);
 }
 
 export function requestsIn<Line extends { readonly text: string }>(

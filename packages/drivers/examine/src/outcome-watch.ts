@@ -111,7 +111,7 @@ export class OutcomeWatch {
   /** Its reasons are not redacted yet. */
   async judge(role: ProgramRole, scope: StallScope): Promise<readonly ClientEvidence[]> {
     const [ofRequests, ofErrors] = [this.#requests.judge(scope.now), this.#work.judgeErrors(role)];
-    const ofOutput = role === 'database' ? undefined : await this.#stalls.judge(scope);
+    const ofOutput = role === 'database' ? undefined : await this.#stalls.judge(role, scope);
     return [ofRequests, ofErrors, ofOutput].filter((each) => each !== undefined);
   }
 }

@@ -27,6 +27,8 @@ import type { Polls } from './polls.js';
 
 /** A look is dear, and an idle worker is silent for hours. So the pause after a look grows with the time since the last line. */
 const LOOK_PAUSE = { msMin: 4500, shareOfSilence: 1 / 8, msMax: 300_000, whileStalledMs: 20_000 };
+/** A program that listens is silent whenever it has no clients, so only a wait that began with its silence counts. */
+const SERVER_LOOKS_MS: Millis = 30_000;
 /** The last line may have been written this long before it was read, and the stuck call was open meanwhile. */
 const READ_LATE_MS: Millis = 5500;
 /** A connection that has sent no more than this is new, and has at most had its TLS handshake. */
@@ -74,14 +76,14 @@ export class StallWatch {
     this.#work = work;
   }
 
-  async judge(scope: StallScope): Promise<ClientEvidence | undefined> {
+  async judge(role: 'server' | 'worker', scope: StallScope): Promise<ClientEvidence | undefined> {
     const { now } = scope;
     if (this.#stall?.hasEnded()) [this.#stall, this.#recoveredAt] = [undefined, now];
     const silence = this.#work.silence(now);
     if (silence?.since !== this.#looks?.silence.since)
       this.#looks = silence && { silence, at: Number.NEGATIVE_INFINITY, servers: new Map(), waiting: new Map() };
     const looks = this.#looks;
-    if (looks !== undefined && now - looks.at >= this.#pauseAfter(looks)) {
+    if (looks !== undefined && this.#isDue(looks, role, now)) {
       looks.at = now;
       const reason = whyStalled(looks.silence, await readWaits(looks, scope));
       const { since, hasEnded } = looks.silence;
@@ -94,10 +96,11 @@ export class StallWatch {
   }
 
   /** A program that still writes heartbeats is looked at as seldom as a silent one. */
-  #pauseAfter({ at, silence }: Looks): Millis {
-    if (this.#stall !== undefined) return LOOK_PAUSE.whileStalledMs;
+  #isDue({ at, silence }: Looks, role: 'server' | 'worker', now: number): boolean {
+    if (this.#stall !== undefined) return now - at >= LOOK_PAUSE.whileStalledMs;
+    if (role === 'server' && now - silence.since > silence.waitMsMin + SERVER_LOOKS_MS) return false;
     const silentMs = at - Math.max(silence.since, this.#work.wokeAt);
-    return Math.min(LOOK_PAUSE.msMax, Math.max(LOOK_PAUSE.msMin, LOOK_PAUSE.shareOfSilence * silentMs));
+    return now - at >= Math.min(LOOK_PAUSE.msMax, Math.max(LOOK_PAUSE.msMin, LOOK_PAUSE.shareOfSilence * silentMs));
   }
 }
 
@@ -111,7 +114,8 @@ async function readWaits(looks: Looks, scope: StallScope): Promise<WorkerWaits> 
   const targets = held.map(({ target }) => target).join();
   if (held.length === 0 || targets === looks.withoutCalls) return { calls: [], inputs: [], lockMs };
   const sockets = await readSockets(networkPid);
-  const outgoing = ownSockets(sockets, held).outgoing.filter(({ state }) => state !== 'closing');
+  const own = ownSockets(sockets, held);
+  const outgoing = own.outgoing.filter(({ state }) => state !== 'closing');
   looks.withoutCalls = outgoing.length === 0 ? targets : undefined;
   const queued = outgoing.filter(({ state, unread }) => state === 'connecting' || unread > 0);
   looks.waiting = new Map(
@@ -127,7 +131,9 @@ async function readWaits(looks: Looks, scope: StallScope): Promise<WorkerWaits> 
     const { since, first } = looks.waiting.get(target)!;
     return state === 'connecting' ? [] : { address: remote, bytes: unread, waitedMs: now - since, hasGrown: unread > first };
   });
-  return { calls: await callsAmong(outgoing, sockets, looks, scope), inputs, lockMs };
+  const calls = await callsAmong(outgoing, sockets, looks, scope);
+  // While it has clients, a call may pass on the long poll of one of them.
+  return { calls: own.incoming.length === 0 ? calls : calls.map((call) => ({ ...call, isUsual: true })), inputs, lockMs };
 }
 
 async function callsAmong(
