@@ -139,7 +139,7 @@ const headerSources: Schema<HeaderSources> = {
 const headers = field(omitEmpty(named('headers', headerSources)), 'The headers of the request.');
 const resolved = field(
   flag,
-  'With `true` it is notified when any incident is resolved, and with `false` never. The default is `true` for PagerDuty and Alertmanager, and else for outages and failed jobs only.',
+  'With `true` it is notified when any incident is resolved, and with `false` never. The default is `true` for PagerDuty and Alertmanager, and else only for outages, the critical pages about a component, and failed jobs.',
 );
 
 const quotes = field(

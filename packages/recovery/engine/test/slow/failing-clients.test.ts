@@ -126,3 +126,15 @@ test('a probe that has noticed the failure too vouches for the recovery, althoug
   await pass(20);
   expect(conditionOf('n2')).toMatchObject({ state: 'ok' });
 });
+
+test('a channel hears the end of a failure that only some clients have met', async () => {
+  const { pass, clients, pages } = await outage({ hasPlainChannel: true });
+  clients.set('n2', (now) => failedAt(now).map((each) => ({ ...each, treatment: 'fails-some' })));
+  await pass(15);
+  clients.set('n2', servedAt);
+  await pass(20);
+  expect(pages.map(({ outage, resolved }) => [outage, resolved])).toEqual([
+    [undefined, undefined],
+    [undefined, true],
+  ]);
+});

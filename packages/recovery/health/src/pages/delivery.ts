@@ -13,7 +13,7 @@ import { retryAfterOf } from './refusal.js';
 export interface PageChannel extends PageFilter {
   /** The name for `why` and the log. */
   readonly name: string;
-  /** Whether it also hears that what it was paged for is over. By default it hears the end of an outage, or of a job's failure. */
+  /** Whether it also hears that what it was paged for is over. By default that is an outage, a component's critical page, or a job. */
   readonly resolved?: boolean | undefined;
   /** Its service forgets alerts, so the last page of each open incident is sent again and again. */
   readonly needsRepeats?: boolean | undefined;
@@ -207,7 +207,8 @@ export class PageDelivery {
   async #send(page: Page): Promise<boolean> {
     if (page.isListed) return true;
     let all = true;
-    const isUsuallyTold = page.outage === true || this.#options.isJob?.(page.subject) === true;
+    const wasCritical = page.subject.startsWith('component/') && page.audiences?.at(-1)?.severity === 'critical';
+    const isUsuallyTold = page.outage === true || wasCritical || this.#options.isJob?.(page.subject) === true;
     for (const [index, channel] of this.#options.channels.entries()) {
       // Two channels may have the same name.
       const mark = `${page.key} ${index}`;
