@@ -2,8 +2,8 @@
 // limits, restart and one-shot jobs.
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import { limitWarnings } from '@reknit/launch';
 import type { HealthCondition } from '@reknit/health';
+import { limitWarnings } from '@reknit/launch';
 import type { HumanPage, Incident } from '@reknit/model';
 import { expect, onTestFinished, test } from 'vitest';
 import { DAY_MS, datedCertificate } from '../support/dated-certificate.js';
@@ -191,7 +191,8 @@ test('a worker that is killed for memory and the certificate of an https probe a
     Object.fromEntries(site.json<{ conditions: HealthCondition[] }>('status').conditions.map(({ id, code }) => [id, code]));
   await expect.poll(codes, COMMAND_PACE).toMatchObject({ 'tls/shop.test': 'tls.expiring', 'component/shop': 'component.ok' });
   expect(codes()).not.toHaveProperty('memory/pool');
-  if (limitWarnings({ memoryBytes: 1 }).length > 0) return expect(running.output).toContain('pool: limits.memory is not enforced');
+  if (limitWarnings({ memoryBytes: 1 }).length > 0)
+    return expect(running.output).toContain('pool: limits.memory is not enforced');
   site.write('grow');
   await expect.poll(codes, COMMAND_PACE).toMatchObject({ 'memory/pool': 'memory.killed', 'component/pool': 'component.ok' });
   expect(site.run('why', 'pool').output).toContain('the kernel killed one of its processes');

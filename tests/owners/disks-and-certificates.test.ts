@@ -8,7 +8,16 @@ import { DAY_MS, datedCertificate } from '../support/dated-certificate.js';
 import { Machine } from './machine.js';
 
 const SOON = { timeout: 120_000, interval: 1000 };
-const DISKS = { full: '8m', inodes: '8m,nr_inodes=300', turned: '8m', log: '30m', backup: '40m', orders: '4m', unused: '1m', archive: '1m' };
+const DISKS = {
+  full: '8m',
+  inodes: '8m,nr_inodes=300',
+  turned: '8m',
+  log: '30m',
+  backup: '40m',
+  orders: '4m',
+  unused: '1m',
+  archive: '1m',
+};
 
 const LISTENS = `require('net').createServer((socket) => (console.log('connected'), socket.destroy())).listen(process.argv[2])`;
 const WRITES = `${LISTENS}; const fs = require('fs'), file = fs.openSync('/srv/orders/journal', 'a');
@@ -26,7 +35,9 @@ const look = async (flags = '') => {
   return { code, ...JSON.parse(stdout) };
 };
 const statesOf = (conditions: readonly HealthCondition[]): Record<string, string | undefined> =>
-  Object.fromEntries(conditions.filter(({ kind }) => ['disk', 'tls', 'memory'].includes(kind)).map(({ name, code }) => [name, code]));
+  Object.fromEntries(
+    conditions.filter(({ kind }) => ['disk', 'tls', 'memory'].includes(kind)).map(({ name, code }) => [name, code]),
+  );
 const pages = async (): Promise<readonly HumanPage[]> =>
   (await machine.run('cat /root/pages'))
     .split('\n')
@@ -43,7 +54,9 @@ const paged = (pattern: RegExp): Promise<HumanPage> =>
 
 beforeAll(async () => {
   machine = await Machine.boot({ services: ['docker'], images: ['app'] });
-  const mounts = Object.entries(DISKS).map(([name, size]) => `mkdir -p /srv/${name}; mount -t tmpfs -o size=${size} tmpfs /srv/${name}`);
+  const mounts = Object.entries(DISKS).map(
+    ([name, size]) => `mkdir -p /srv/${name}; mount -t tmpfs -o size=${size} tmpfs /srv/${name}`,
+  );
   await Promise.all([
     machine.write('/srv/listens.js', LISTENS),
     machine.write('/srv/writes.js', WRITES),
@@ -54,7 +67,12 @@ beforeAll(async () => {
       '/etc/nginx/sites-enabled/default',
       [site('443 ssl default_server', '_', 'dummy'), site('443', 'shop.test'), site('8443 ssl', 'short.test')].join('\n'),
     ),
-    ...[issue('shop.test', 9 * DAY_MS), issue('dummy', -DAY_MS), issue('short.test', 2 * DAY_MS, 6 * DAY_MS), issue('api', 60 * DAY_MS)],
+    ...[
+      issue('shop.test', 9 * DAY_MS),
+      issue('dummy', -DAY_MS),
+      issue('short.test', 2 * DAY_MS, 6 * DAY_MS),
+      issue('api', 60 * DAY_MS),
+    ],
   ]);
   await machine.run(`${mounts.join('\n')}
     ! cat /dev/zero >/srv/archive/old; mount -o remount,ro /srv/archive; chmod +x /root/page
@@ -87,7 +105,7 @@ it('says that a renewed file is not loaded, and no longer warns after the reload
     reason: expect.stringContaining('/tls/shop.test.pem holds a newer certificate, which nginx has not loaded'),
     next: 'systemctl reload-or-restart nginx',
   });
-  await machine.run('reknit watch -d --page command:/root/page');
+  await machine.run('reknit watch -d --page "command:/root/page resolved=true"');
   expect(await paged(/shop.test.*\n[\s\S]*reload nginx/)).toMatchObject({ severity: 'warning' });
   await machine.run('systemctl reload nginx');
   await vi.waitFor(() => machine.run('reknit status'), SOON);
@@ -112,7 +130,11 @@ it('pages each fault once, and an outage together with its disk or certificate',
     paged(/the disk of \/srv\/full/),
     paged(/the disk of api:\/cache/),
   ]);
-  expect([api, orders, ...warnings].map((page) => page!.severity)).toEqual(['critical', 'critical', ...warnings.map(() => 'warning')]);
+  expect([api, orders, ...warnings].map((page) => page!.severity)).toEqual([
+    'critical',
+    'critical',
+    ...warnings.map(() => 'warning'),
+  ]);
   const { conditions } = JSON.parse((await machine.try('reknit status --json')).stdout);
   expect(statesOf(conditions)).toEqual({
     ...{ '/srv/full': 'disk.full', '/srv/orders': 'disk.full', 'api:/cache': 'disk.full', '/srv/inodes': 'disk.no-inodes' },
@@ -132,7 +154,11 @@ it('ends the pages once all is mended or ignored, and has connected to no other 
   await issue('api', 60 * DAY_MS);
   await machine.run(`rm -r /srv/{full,orders}/dump /srv/inodes/sessions; mount -o remount,rw /srv/turned; docker restart -t 0 api
     systemctl reset-failed orders; systemctl start orders; reknit watch --ignore /srv/log`);
-  await Promise.all([paged(/^resolved: api /), paged(/^resolved: the disk of \/srv\/turned /), paged(/^resolved: the disk of \/srv\/log /)]);
+  await Promise.all([
+    paged(/^resolved: api /),
+    paged(/^resolved: the disk of \/srv\/turned /),
+    paged(/^resolved: the disk of \/srv\/log /),
+  ]);
   await vi.waitFor(() => machine.run('reknit status'), SOON);
   expect(await machine.run('journalctl -u files -u orders -o cat')).not.toContain('connected');
   expect(await machine.run('cat /var/log/nginx/access.log; grep -v notice /var/log/nginx/error.log || true')).toBe('');

@@ -5,7 +5,10 @@ export const DAY_MS = 86_400_000;
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 /** Returns it with its key, in one PEM text. It is signed by itself. */
-export async function datedCertificate(name: string, { leftMs, lifeMs = 90 * DAY_MS }: { leftMs: number; lifeMs?: number }): Promise<string> {
+export async function datedCertificate(
+  name: string,
+  { leftMs, lifeMs = 90 * DAY_MS }: { leftMs: number; lifeMs?: number },
+): Promise<string> {
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');
   const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);

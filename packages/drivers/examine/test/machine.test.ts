@@ -21,12 +21,21 @@ describe('disks', () => {
   ];
 
   test('a network mount, what lies below it, an image and an unused disk are left alone', () => {
-    const user = { component: 'web', cwd: '/tmp', paths: ['/mnt/nfs/a', '/mnt/nfs/local/a', '/snap/core/bin'], mounts: undefined };
+    const user = {
+      component: 'web',
+      cwd: '/tmp',
+      paths: ['/mnt/nfs/a', '/mnt/nfs/local/a', '/snap/core/bin'],
+      mounts: undefined,
+    };
     expect(usedDisks([user], own).map(({ name }) => name)).toEqual(['/']);
   });
 
   test("a container's volume is the disk of the machine, and its own tmpfs is named after it", () => {
-    const mounts = [mount('/var/lib/db', '8:2'), mount('/cache', '0:50', { type: 'tmpfs' }), mount('/', '0:51', { type: 'overlay' })];
+    const mounts = [
+      mount('/var/lib/db', '8:2'),
+      mount('/cache', '0:50', { type: 'tmpfs' }),
+      mount('/', '0:51', { type: 'overlay' }),
+    ];
     expect(usedDisks([{ component: 'db', isContainer: true, cwd: '/', paths: [], mounts }], own)).toMatchObject([
       { name: '/data', mounts: ['/data', '/var/lib/db'], components: ['db'] },
       { name: 'db:/cache' },
@@ -56,12 +65,16 @@ describe('TLS', () => {
   };
 
   test('the sites of nginx are found through includes, once for each certificate', async () => {
-    const targets = await nginx('http { ssl_certificate all.pem; include sites/*; }', ['0.0.0.0:80', '0.0.0.0:8443', '[::]:8443'], {
-      '/etc/nginx/sites/a': `server { listen 80; listen 8443 ssl; listen [::]:8443 ssl; server_name _ ~^x$ *.a.test; include tls.conf;
+    const targets = await nginx(
+      'http { ssl_certificate all.pem; include sites/*; }',
+      ['0.0.0.0:80', '0.0.0.0:8443', '[::]:8443'],
+      {
+        '/etc/nginx/sites/a': `server { listen 80; listen 8443 ssl; listen [::]:8443 ssl; server_name _ ~^x$ *.a.test; include tls.conf;
         location / { return 200 "; } server {"; } } # server { listen 80 ssl; }`,
-      '/etc/nginx/sites/b': 'server { listen 8443; server_name b.test; } server { listen 8443; server_name c.test; }',
-      '/etc/nginx/tls.conf': 'ssl_certificate "/tls/a.pem"; include tls.conf;',
-    });
+        '/etc/nginx/sites/b': 'server { listen 8443; server_name b.test; } server { listen 8443; server_name c.test; }',
+        '/etc/nginx/tls.conf': 'ssl_certificate "/tls/a.pem"; include tls.conf;',
+      },
+    );
     expect(targets).toEqual([
       { host: '127.0.0.1', port: 8443, serverName: 'www.a.test', files: ['/tls/a.pem'] },
       { host: '127.0.0.1', port: 8443, serverName: 'b.test', files: ['/etc/nginx/all.pem'] },

@@ -41,8 +41,11 @@ test.each([
 });
 
 test('a nightly backup that comes close is told once, and again when it goes much further', () => {
-  const usedAt = (second: number) => 20 + (second % (24 * HOUR) < HOUR ? ((second < 72 * HOUR ? 62 : 74) * (second % HOUR)) / HOUR : 0);
-  const days = changesOf(100, 80 * HOUR, usedAt).flatMap(({ trouble, second }) => (trouble ? Math.floor(second / (24 * HOUR)) : []));
+  const usedAt = (second: number) =>
+    20 + (second % (24 * HOUR) < HOUR ? ((second < 72 * HOUR ? 62 : 74) * (second % HOUR)) / HOUR : 0);
+  const days = changesOf(100, 80 * HOUR, usedAt).flatMap(({ trouble, second }) =>
+    trouble ? Math.floor(second / (24 * HOUR)) : [],
+  );
   expect(days).toEqual([0, 3]);
 });
 

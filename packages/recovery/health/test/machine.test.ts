@@ -22,7 +22,8 @@ const cause = (name: string, summary: ReturnType<typeof say>, location = 'host')
 });
 const FULL = cause('disk-full', say('cause.disk-full', { mount: '/data' }));
 const web = (more: object = {}) => ({ subject: 'web-1', component: 'web', activity: 'serving', ...more });
-const down = (rootCause?: object, more: object = {}) => web({ activity: 'failing', problem: { text: 'it has exited' }, forMs: 0, rootCause, ...more });
+const down = (rootCause?: object, more: object = {}) =>
+  web({ activity: 'failing', problem: { text: 'it has exited' }, forMs: 0, rootCause, ...more });
 
 function hostWith(machine: object, subjects: readonly object[] = [web()]) {
   const report = { subjects, machine: { disks: [], certificates: [], kills: [], ...machine }, canPage: true, alarms: [] };
@@ -46,28 +47,47 @@ function agent() {
       const output = decidePages(memory, {
         ...{ now, wall: now, stamp: now, needs: [], host: 'a', agentId: 'a', hosts: [host], channels: [{}], subjects },
         ...{ openPages: journal.unresolvedPages, usedKeys: journal.pageKeys, incidents: journal.incidents },
-        ...{ conditions: deriveConditions({ now, hosts: [host] } as never), isDelivered: () => true, latenessMs: 0, isStopping: false },
+        ...{
+          conditions: deriveConditions({ now, hosts: [host] } as never),
+          isDelivered: () => true,
+          latenessMs: 0,
+          isStopping: false,
+        },
       } as never);
       memory = output.memory;
       for (const page of output.pages) {
         remember(journal, { kind: 'page', page });
         remember(journal, { kind: 'paged', key: page.key });
       }
-      for (const { kind, id, condition } of output.incidents as never as { kind: string; id: string; condition: { id: string } }[]) {
-        const detected = { ...detectedIncident(id, now), id, subject: condition?.id, cause: { kind: 'root', evidence: '', problem: 'condition' } };
-        if (kind === 'open') remember(journal, { kind: 'incident', incident: enter(detected as never, { kind: 'escalated', at: now, reason: '' }) });
+      for (const { kind, id, condition } of output.incidents as never as {
+        kind: string;
+        id: string;
+        condition: { id: string };
+      }[]) {
+        const detected = {
+          ...detectedIncident(id, now),
+          id,
+          subject: condition?.id,
+          cause: { kind: 'root', evidence: '', problem: 'condition' },
+        };
+        if (kind === 'open')
+          remember(journal, { kind: 'incident', incident: enter(detected as never, { kind: 'escalated', at: now, reason: '' }) });
         if (kind === 'resolve') journal.incidents.delete(id);
       }
       return output.pages;
     });
 }
 
-const told = (pages: readonly HumanPage[]) => pages.map(({ text, audiences }) => `${audiences?.at(-1)?.severity} ${text.split('\n')[0]}`);
+const told = (pages: readonly HumanPage[]) =>
+  pages.map(({ text, audiences }) => `${audiences?.at(-1)?.severity} ${text.split('\n')[0]}`);
 
 describe('a disk', () => {
   test('that fills up is a warning with the time left, what grows and one step', () => {
     const consumer = { path: '/srv/debug.log', amount: 6e9, isGrowing: true, holder: 'pid 7 (node)' };
-    const [page, ...others] = agent()(MINUTE, hostWith({ disks: [disk({ trouble: 'filling', free: 2e9, leftMs: 3 * HOUR, consumer })] }));
+    const [page, ...others] = agent()(
+      MINUTE,
+      hostWith({ disks: [disk({ trouble: 'filling', free: 2e9, leftMs: 3 * HOUR, consumer })] }),
+    );
     expect([others, page?.audiences]).toEqual([[], [{ severity: 'warning', components: ['web'] }]]);
     expect(page?.text).toMatch(/^the disk of \/srv is filling up: about 3 h are left, with 2 GB of 10 GB free\n/);
     expect(page?.text).toContain('/srv/debug.log is growing, and has 6 GB, and is held open by pid 7 (node)');
@@ -77,7 +97,9 @@ describe('a disk', () => {
   test('is no page beside the outage that it causes, but one if it stays full after that', () => {
     const during = agent();
     expect(during(MINUTE / 3, hostWith({ disks: [disk({})] }))).toEqual([]);
-    expect(told(during(3 * MINUTE, hostWith({ disks: [disk({})] }, [down(FULL)])))).toEqual([expect.stringMatching(/^critical web is down/)]);
+    expect(told(during(3 * MINUTE, hostWith({ disks: [disk({})] }, [down(FULL)])))).toEqual([
+      expect.stringMatching(/^critical web is down/),
+    ]);
     expect(told(during(MINUTE, hostWith({ disks: [disk({})] })))).toEqual([
       expect.stringContaining('resolved: web'),
       'warning the disk of /srv is full: 0 B of 10 GB are free',
@@ -93,8 +115,12 @@ describe('a disk', () => {
     const during = agent();
     const low = hostWith({ disks: [disk({ trouble: 'low' })] });
     expect([...during(MINUTE, low), ...during(HOUR, low)]).toHaveLength(1);
-    expect(told(during(MINUTE, hostWith({ disks: [disk({ forMs: MINUTE })] })))).toEqual([expect.stringContaining('/srv is full')]);
-    expect(told(during(MINUTE, hostWith({ disks: [disk({})] }, [down(FULL)])))).toEqual([expect.stringMatching(/^critical web is down/)]);
+    expect(told(during(MINUTE, hostWith({ disks: [disk({ forMs: MINUTE })] })))).toEqual([
+      expect.stringContaining('/srv is full'),
+    ]);
+    expect(told(during(MINUTE, hostWith({ disks: [disk({})] }, [down(FULL)])))).toEqual([
+      expect.stringMatching(/^critical web is down/),
+    ]);
   });
 
   test('is not called well by an agent that has not looked yet', () => {
@@ -125,23 +151,32 @@ describe('a certificate', () => {
     const during = agent();
     const ending = hostWith({ certificates: [certificate(9 * DAY)] });
     expect([...during(MINUTE, ending), ...during(8 * DAY, ending)]).toHaveLength(1);
-    expect(told(during(MINUTE, hostWith({ certificates: [certificate(20 * HOUR)] })))).toEqual([expect.stringContaining('it ends in 20 h')]);
+    expect(told(during(MINUTE, hostWith({ certificates: [certificate(20 * HOUR)] })))).toEqual([
+      expect.stringContaining('it ends in 20 h'),
+    ]);
   });
 
   test('that has ended is one outage, which covers the callers', () => {
     const refused = cause('certificate-expired', say('cause.certificate-expired', { service: 'a service' }), 'dependency');
-    const host = hostWith({ certificates: [certificate(-HOUR, { newerFile: '/tls/shop.pem' })] }, [web(), down(refused, { subject: 'job-1', component: 'job' })]);
+    const host = hostWith({ certificates: [certificate(-HOUR, { newerFile: '/tls/shop.pem' })] }, [
+      web(),
+      down(refused, { subject: 'job-1', component: 'job' }),
+    ]);
     expect(named('component/job', host)?.causedBy).toBe('component/web');
-    const pages = agent()(10 * MINUTE / 3, host);
+    const pages = agent()((10 * MINUTE) / 3, host);
     expect(told(pages)).toEqual(['critical web is down: its TLS certificate for shop.test has expired (confirmed)']);
     expect(pages[0]?.text).toMatch(/\/tls\/shop.pem holds a newer certificate[\s\S]*to fix +reload web/);
   });
 
   test('of one site among several is critical, and leaves room for the page of a crash', () => {
     const [during, certificates] = [agent(), [certificate(-HOUR), certificate(60 * DAY, { name: 'blog.test' })]];
-    expect(told(during(MINUTE, hostWith({ certificates })))).toEqual([expect.stringMatching(/^critical web is degraded: its TLS certificate/)]);
+    expect(told(during(MINUTE, hostWith({ certificates })))).toEqual([
+      expect.stringMatching(/^critical web is degraded: its TLS certificate/),
+    ]);
     const absent = certificates.map((each) => ({ ...each, isAbsent: true }));
-    expect(told(during(MINUTE, hostWith({ certificates: absent }, [down()])))).toEqual([expect.stringMatching(/^critical web is down/)]);
+    expect(told(during(MINUTE, hostWith({ certificates: absent }, [down()])))).toEqual([
+      expect.stringMatching(/^critical web is down/),
+    ]);
   });
 
   test.each([
@@ -153,7 +188,9 @@ describe('a certificate', () => {
 
   test('that a probe is told to accept is a warning after its end', () => {
     const host = hostWith({ certificates: [certificate(-HOUR, { isTolerated: true })] });
-    expect(told(agent()(MINUTE, host))).toEqual([expect.stringMatching(/^warning the certificate of shop.test is no longer valid/)]);
+    expect(told(agent()(MINUTE, host))).toEqual([
+      expect.stringMatching(/^warning the certificate of shop.test is no longer valid/),
+    ]);
   });
 });
 
@@ -165,7 +202,9 @@ describe('a kill for memory', () => {
     [[11 * MINUTE], undefined],
     [[50 * MINUTE, 110 * MINUTE], 'degraded'],
     [[50 * MINUTE, 5 * HOUR], undefined],
-  ])('%j ms ago leaves the state %s', (agoMs, state) => expect(named('memory/web', hostWith(killed(...agoMs)))?.state).toBe(state));
+  ])('%j ms ago leaves the state %s', (agoMs, state) =>
+    expect(named('memory/web', hostWith(killed(...agoMs)))?.state).toBe(state),
+  );
 
   test('of a worker is a warning', () => {
     expect(told(agent()(MINUTE, hostWith(killed(5000))))).toEqual([
@@ -175,7 +214,9 @@ describe('a kill for memory', () => {
 
   test('explains the outage that begins with it, and gets no page after that', () => {
     const during = agent();
-    expect(told(during(MINUTE, hostWith(killed(5000), [down()])))).toEqual([expect.stringMatching(/^critical web is down: .*out of memory/)]);
+    expect(told(during(MINUTE, hostWith(killed(5000), [down()])))).toEqual([
+      expect.stringMatching(/^critical web is down: .*out of memory/),
+    ]);
     expect(told(during(4 * MINUTE, hostWith(killed(MINUTE))))).toEqual([expect.stringContaining('resolved: web')]);
   });
 
