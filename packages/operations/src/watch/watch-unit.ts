@@ -7,7 +7,7 @@ import { textOf } from '../common/files.js';
 import { invalidError, OperationError, reasonOf, systemReason } from '../common/operation-error.js';
 import { WATCH_UNIT_MARK, type WatchUnitOptions, watchEnvironmentPath, watchUnit } from '../machines/user-unit.js';
 
-export const WATCH_UNIT = 'reknit-watch.service';
+const WATCH_UNIT = 'reknit-watch.service';
 export const WATCH_UNIT_PATH: string = `/etc/systemd/system/${WATCH_UNIT}`;
 
 /** A channel that was tested with these needs them after a boot too. The address of a proxy may hold a password. */

@@ -3,7 +3,7 @@ import type { Millis } from '@reknit/base';
 import type { HealthCondition } from '../conditions/condition.js';
 
 /** The outage that a full disk or a kill causes is usually found within this time, and its page then tells both. */
-export const OUTAGE_FIRST_MS: Millis = 40_000;
+const OUTAGE_FIRST_MS: Millis = 40_000;
 /** A renewal that has just been loaded is seen within this time. */
 const CERTIFICATE_GRACE_MS: Millis = 20_000;
 /** Whoever was warned this recently needs no second message. */

@@ -23,7 +23,7 @@ export interface ListenerPast {
 }
 
 /** Whether a connection that was waiting at the earlier look has been accepted. */
-export function hasQueueMoved(before: ListenerLook, look: ListenerLook): boolean {
+function hasQueueMoved(before: ListenerLook, look: ListenerLook): boolean {
   if (look.queued < before.queued) return true;
   const [earlier, present] = [before, look].map(({ connections }) => new Map(connections.map(({ id, state }) => [id, state])));
   // The queue of a Unix socket has no entries, so any new connection of the process must have come through it.
