@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { conditionOf } from '../src/conditions/condition.js';
-import { AFTER_CAUSE_MS, covers, duePages, followEpisodes } from '../src/pages/paging.js';
+import { AFTER_CAUSE_MS, covers, duePages, followEpisodes, isCleared } from '../src/pages/paging.js';
 
 it('a service that a page has named gets its time to recover, although the store was back at the next look', () => {
   const down = { state: 'down', reason: '', evidenceAt: 0, outage: true } as const;
@@ -39,4 +39,12 @@ it('the page of one link of a chain covers the links that go down with it, but n
   expect(coveredWith({})).toEqual(['edge', 'api', 'orders']);
   expect(coveredWith({ roles: [] })).toEqual(['edge', 'api']);
   expect(coveredWith({ since: 60_000 })).toEqual(['edge', 'api']);
+});
+
+it('the page of a restarted program stays open while its caller is down for an error in it', () => {
+  const api = conditionOf('component', 'api', { state: 'ok', reason: '', evidenceAt: 0 });
+  const edge = conditionOf('component', 'edge', { state: 'down', reason: '', evidenceAt: 0, outage: true, causedBy: api.id });
+  const alarm = { incident: 'i', subject: api.id, conditions: [api.id, edge.id], isOutage: true, stage: 'sent' } as const;
+  const isClearedWith = (name: string) => isCleared(alarm, [api, { ...edge, rootCause: { name, chain: [] } }], true);
+  expect([isClearedWith('new-error'), isClearedWith('dependency-down')]).toEqual([false, true]);
 });

@@ -243,6 +243,15 @@ export function isCleared(alarm: Alarm, conditions: readonly HealthCondition[], 
   if (lead === undefined) return isComplete;
   // A relapse continues the page. One about an outage or a plan must not go on for long once that is over.
   if (lead.unsteady === 'now' || (lead.unsteady === 'lately' && !alarm.isOutage && alarm.subject === lead.id)) return false;
+  if (conditions.some((each) => alarm.conditions.includes(each.id) && failsInside(each, lead))) return false;
   // An outage is over once clients are served, even if something is still missing.
   return lead.state === 'ok' || (alarm.isOutage && lead.state === 'degraded' && !isUrgent(lead));
 }
+
+/** A restart makes a program look well for a while, but its caller is still down for an error in it. */
+const failsInside = ({ outage, causedBy, rootCause }: HealthCondition, callee: HealthCondition): boolean =>
+  outage === true &&
+  causedBy === callee.id &&
+  callee.roles === undefined &&
+  rootCause?.chain !== undefined &&
+  rootCause.name !== 'dependency-down';
