@@ -33,6 +33,7 @@ const HEALTHY: Status = { exitCode: 0, health: 'healthy' };
 const FAILS: Restored = { ok: false, error: 'no backup is there' };
 
 interface Story {
+  readonly store?: History['store'];
   readonly steps?: Readonly<Record<number, Step>>;
   /** By instance, or `store`. */
   readonly down?: Readonly<Record<string, Seconds>>;
@@ -50,6 +51,7 @@ const range = (length: number): number[] => Array.from({ length }, (_, at) => at
 const until = (second: number): Restored => ({ ok: true, writes: range(second + 1), foreign: false });
 
 function kindsOf({
+  store = 'external',
   steps = {},
   down = {},
   statuses = {},
@@ -65,7 +67,7 @@ function kindsOf({
   const pidOf = (name: string, at: number): number => (processes === 'new' && at >= (down[name]?.[1] ?? 0) ? 2 : 1);
   const pidsAt = (at: number) => Object.keys(HOMES).flatMap((name) => (isUp(name, at) ? [[name, pidOf(name, at)]] : []));
   const history: History = {
-    ...fleetOn('external'),
+    ...fleetOn(store),
     steps: timed(steps)
       .map(({ value, ...span }) => ({
         ...span,
@@ -78,7 +80,7 @@ function kindsOf({
       to: at * 1000 + 300,
       write: at,
       stored: isUp('store', at),
-      members: [],
+      members: store === 'members' ? ALL : [],
       versions: versionsAt?.(at),
       ...(processes && { processes: Object.fromEntries(pidsAt(at)) }),
       serving: Object.fromEntries(Object.entries(HOMES).filter(([instance]) => isUp(instance, at))),
@@ -202,6 +204,13 @@ describe('pages', () => {
   test('a lost host is paged after a minute, not before', () => {
     expect(kindsOf({ ...HOST_LOST, pages: paged(['host/c'], 162, 210) })).toEqual([]);
     expect(kindsOf({ ...HOST_LOST, pages: paged(['host/c'], 120, 210) })).toEqual(['needless-page']);
+  });
+
+  test('a member at a cut link may be paged after five minutes, but no other member', () => {
+    const steps: Story['steps'] = { 100: { kind: 'cut-link', from: 'a', to: 'b' }, 450: { kind: 'mend-link' } };
+    const kindsWith = (id: string, at: number) => kindsOf({ steps, store: 'members', pages: paged([id], at, at + 52) });
+    expect(kindsWith('member/b', 403)).toEqual([]);
+    expect([kindsWith('member/b', 200), kindsWith('member/c', 403)]).toEqual([['needless-page'], ['needless-page']]);
   });
 
   test('a degraded component is paged after five minutes', () => {

@@ -201,7 +201,9 @@ function deservesPage(timeline: Timeline, id: string, at: number): boolean {
   const fails = (moment: Moment): boolean => timeline.stateOf(id, moment) !== 'ok' && !isSurelyPlanned(timeline, id, moment);
   if (id === 'store') return lasted(OUTAGE_MIN_MS, 'end', fails);
   if (lasted(DEGRADED_GRACE_MS - lagOf(id), 'page', fails)) return true;
-  if (kindOf(id) === 'member') return false;
+  // A member serves no reads while its link to the leader is cut, although the samples see it answer.
+  const isAtCutLink = ({ cutLink }: Faults): boolean => [cutLink?.from, cutLink?.to].includes(hostOf(id));
+  if (kindOf(id) === 'member') return lasted(DEGRADED_GRACE_MS - lagOf(id), 'page', ({ faults }) => faults.some(isAtCutLink));
   const isOutage = (moment: Moment): boolean =>
     timeline.stateOf(id, moment) === 'down' || (id === 'component/db' && moment.data?.serves === 'reads');
   if (lasted(OUTAGE_MIN_MS, 'end', (moment) => fails(moment) && isOutage(moment))) return true;
