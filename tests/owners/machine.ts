@@ -1,15 +1,16 @@
 // A Debian with a real systemd and a real Docker, in namespaces of its own. It has no network but its own, and forgets all at its end.
+// A benchmark loads this file without vitest and without a build, so it imports only from Node.js.
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { expect, vi } from 'vitest';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
-const BOOT_PACE = { timeout: 120_000, interval: 100 };
+const BOOT_MS_MAX = 120_000;
 
 /** Where the machine sees the checkout, read-only. Its PATH has `node` and `reknit`. */
 export const CHECKOUT = '/opt/checkout';
@@ -24,6 +25,8 @@ export interface MachineOptions {
   readonly services?: readonly Service[];
   /** These need the service `docker`. */
   readonly images?: readonly Image[];
+  /** Another built checkout, which the machine gets instead of this one. */
+  readonly checkout?: string;
 }
 
 export interface Outcome {
@@ -50,8 +53,8 @@ export class Machine {
     this.cgroup = cgroup;
   }
 
-  static async boot({ services = [], images = [] }: MachineOptions = {}): Promise<Machine> {
-    const words = [join(HERE, 'boot.sh'), await installedSystem(), join(HERE, '../..'), realpathSync(process.execPath)];
+  static async boot({ services = [], images = [], checkout = join(HERE, '../..') }: MachineOptions = {}): Promise<Machine> {
+    const words = [join(HERE, 'boot.sh'), await installedSystem(), checkout, realpathSync(process.execPath)];
     // In a process group of its own, boot.sh outlives a killed test run, and cleans up.
     const boot = spawn('bash', words, { detached: true });
     const ended = once(boot, 'exit');
@@ -109,11 +112,16 @@ export class Machine {
   }
 
   async #booted(): Promise<void> {
-    const failed = this.#ended.then(() => Promise.reject(new Error('boot.sh has exited')));
-    const state = async (): Promise<void> => {
-      expect(readFileSync(join(this.cgroup, 'init.scope/cgroup.procs'), 'utf8')).not.toBe('');
-      expect((await this.try('systemctl is-system-running --wait')).stdout).toMatch(/^(running|degraded)$/);
-    };
-    await Promise.race([vi.waitFor(state, BOOT_PACE), failed]);
+    const processes = join(this.cgroup, 'init.scope/cgroup.procs');
+    const end = Date.now() + BOOT_MS_MAX;
+    const isUp = async (): Promise<boolean> =>
+      existsSync(processes) &&
+      readFileSync(processes, 'utf8') !== '' &&
+      /^(running|degraded)$/.test((await this.try(`timeout ${BOOT_MS_MAX / 1000} systemctl is-system-running --wait`)).stdout);
+    while (!(await isUp())) {
+      if (this.#boot.exitCode !== null || this.#boot.signalCode !== null) throw new Error('boot.sh has exited');
+      if (Date.now() > end) throw new Error('systemd has not finished its start');
+      await sleep(100);
+    }
   }
 }
