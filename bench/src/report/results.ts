@@ -291,6 +291,36 @@ export interface DiagnosisSample extends Turn, Score {
 
 export type DiagnosisResult = Sampled<'diagnosis', DiagnosisSample>;
 
+/** `commands` stands for somebody who types `systemctl --failed` and `docker ps` again and again. */
+export type Monitor = 'reknit' | 'monit' | 'commands';
+export const MONITORS: readonly Monitor[] = ['reknit', 'monit', 'commands'];
+
+/** What one monitor has made of one fault. */
+export interface Notice {
+  /** The time until its first page, if there was one. */
+  readonly seconds?: number;
+  readonly isCauseRight: boolean;
+  readonly pages: number;
+  /** The pages that came while the server was well. */
+  readonly falsePages: number;
+  readonly texts: readonly string[];
+}
+
+export interface MonitorsSample extends Turn {
+  readonly name: string;
+  readonly what: string;
+  readonly report: string;
+  readonly notices: Readonly<Partial<Record<Monitor, Notice>>>;
+}
+
+export interface MonitorsResult extends Sampled<'monitors', MonitorsSample> {
+  readonly monitVersion: string;
+  /** The lines of each monitor's configuration. */
+  readonly lines: Readonly<Record<Monitor, number>>;
+  /** The faults that gave no sample, each with the reason. */
+  readonly failures: readonly string[];
+}
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -309,6 +339,7 @@ export interface Results {
   readonly failover: FailoverResult;
   readonly drill: DrillResult;
   readonly diagnosis: DiagnosisResult;
+  readonly monitors: MonitorsResult;
 }
 
 export type Kind = keyof Results;
@@ -329,6 +360,7 @@ export const KINDS: readonly Kind[] = [
   'failover',
   'drill',
   'diagnosis',
+  'monitors',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

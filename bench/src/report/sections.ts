@@ -18,6 +18,7 @@ import { renderFailover } from './render-failover.js';
 import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
 import { renderLock } from './render-lock.js';
+import { renderMonitors } from './render-monitors.js';
 import { renderScale } from './render-scale.js';
 import { renderShards } from './render-shards.js';
 import { renderSnapshot } from './render-snapshot.js';
@@ -160,5 +161,14 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
       'and 3 of 6 after a release, an edit or a migration. [The method](../bench/src/causes/README.md#blind-scores) has these scores.',
     ].join('\n'),
     render: renderDiagnosis,
+  },
+  monitors: {
+    title: 'Which outages of a server does the watch page?',
+    how: [
+      'A server with nginx, an app, PostgreSQL, Redis, two containers and two timers gets one fault from a public report, under two requests a second.',
+      "Three monitors see it: `reknit watch` without a file, Debian's Monit at its default cycle of two minutes, and `systemctl --failed` with `docker ps` every 10 s.",
+      'Pages count for three minutes, and the causes are model-labelled. [The method](../bench/src/watch/README.md) has the details.',
+    ].join('\n'),
+    render: renderMonitors,
   },
 };

@@ -2,6 +2,8 @@
 import type { SystemName } from '../cluster/systems.js';
 import type { Options } from '../options.js';
 import { type Body, type Kind, type OutageKind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
+import { FAULTS } from '../watch/faults.js';
+import { measureMonitors, PUBLISHED } from '../watch/trials.js';
 import { measureAgent } from './agent/agent.js';
 import { measureComponents } from './component.js';
 import { measureDiagnosis } from './diagnosis.js';
@@ -137,6 +139,12 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     rounds: 1,
     quickRounds: 1,
     measure: async (common, { docs }) => ({ samples: measureDiagnosis(common, docs) }),
+  },
+  monitors: {
+    peers: [],
+    rounds: 1,
+    quickRounds: 1,
+    measure: () => measureMonitors(FAULTS, PUBLISHED),
   },
 };
 

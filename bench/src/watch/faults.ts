@@ -73,9 +73,9 @@ export const FAULTS: readonly Fault[] = [
     report: 'https://github.com/un-fao/GeoID/issues/1233',
     harms: 'visits',
     cause: [/postgres/, /\block|blocked by|idle in transaction/],
-    inject: `(echo 'BEGIN; SELECT count(*) FROM products;'; sleep infinity) 2>&- | as_shop psql &>/dev/null &
+    inject: `leave_running psql -c BEGIN -c 'SELECT count(*) FROM products' -c '\\! sleep infinity'
       until sql "SELECT state FROM pg_stat_activity" | grep -q 'idle in transaction'; do sleep 0.2; done
-      as_shop psql -c 'ALTER TABLE products ADD COLUMN weight int' &>/dev/null &`,
+      leave_running psql -c 'ALTER TABLE products ADD COLUMN weight int'`,
   },
   {
     name: 'new-bug',
@@ -157,11 +157,15 @@ export const FAULTS: readonly Fault[] = [
     what: "a script holds all of PostgreSQL's connections",
     report: 'https://github.com/equinor/flotilla/issues/1234',
     harms: 'visits',
-    cause: [/postgres/, /connection slots|too many (clients|connections)|max_connections|(out of|no free|all (of )?its) connections/],
+    cause: [
+      /postgres/,
+      /connection slots|too many (clients|connections)|max_connections|(out of|no free|all (of )?its) connections/,
+    ],
     // The app's pool keeps what it has, so the harm begins with its next start.
     inject: `cd /srv/storefront; systemctl stop storefront
-      as_shop node -e 'const leak = () => new (require("pg").Client)().on("error", Boolean).connect().then(leak, () => console.log("full")); leak()' >/tmp/import.log 2>&1 &
-      until grep -qs full /tmp/import.log; do sleep 0.2; done; systemctl start storefront`,
+      leave_running node -e 'const leak = (refusals) => new (require("pg").Client)().on("error", Boolean).connect()
+        .then(() => leak(0), () => (refusals < 3 ? setTimeout(leak, 500, refusals + 1) : console.log("full"))); leak(0)'
+      until grep -qs full /tmp/left.log; do sleep 0.2; done; systemctl start storefront`,
   },
   {
     name: 'full-redis',
@@ -177,7 +181,8 @@ export const FAULTS: readonly Fault[] = [
     report: 'https://github.com/NixOS/infra/issues/534',
     harms: 'visits',
     cause: [/postgres/, /\bfull\b|no space|space usage/],
-    inject: 'cd /var/lib/postgresql; fallocate -l 1G old.dump || cat /dev/zero >>old.dump || sync -f .; cat /dev/zero >>old.dump || true',
+    inject:
+      'cd /var/lib/postgresql; fallocate -l 100G old.dump || cat /dev/zero >>old.dump || sync -f .; cat /dev/zero >>old.dump || true',
   },
   {
     name: 'no-inodes',
