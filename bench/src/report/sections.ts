@@ -167,7 +167,8 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
     how: [
       'A server with nginx, an app, PostgreSQL, Redis, two containers and two timers gets one fault from a public report, under two requests a second.',
       "Three monitors see it: `reknit watch` without a file, Debian's Monit at its default cycle of two minutes, and `systemctl --failed` with `docker ps` every 10 s.",
-      'Pages count for three minutes, and the causes are model-labelled. [The method](../bench/src/watch/README.md) has the details.',
+      'Pages count for three minutes, and the causes are model-labelled.',
+      'In the first run the rules had not seen these faults: Reknit noticed 24, 23 of them within a minute, and named the cause of 21. [The method](../bench/src/watch/README.md#scoring) has that score.',
     ].join('\n'),
     render: renderMonitors,
   },

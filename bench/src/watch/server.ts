@@ -159,7 +159,7 @@ export class Server implements AsyncDisposable {
 
   #startWorld(): void {
     this.#world = this.#machine.spawn(`exec nsenter --net=/run/netns/outside node ${INSIDE}/world.mjs`);
-    this.#world.stderr.pipe(process.stderr, { end: false });
+    this.#world.stderr.on('data', (text: Buffer) => process.stderr.write(text));
     this.#world.stdin.on('error', () => undefined);
     createInterface(this.#world.stdout).on('line', (line) => {
       const event: Page | Visit | { readonly isTestPage: true } = JSON.parse(line);
