@@ -93,7 +93,6 @@ beforeAll(async () => {
     },
     { ...SOON, timeout: 120_000 },
   );
-  if (process.env.SHOW) console.log((await machine.try('reknit watch --once; systemctl --version | head -1')).stdout);
 }, 600_000);
 afterAll(() => machine.stop());
 

@@ -52,10 +52,7 @@ beforeAll(async () => {
   await vi.waitFor(() => machine.run('grep -q hasListedProblems /root/all/.reknit/agent/found.json'), SOON);
   await machine.run('touch /srv/{sync,slow}.slow; systemctl start --no-block slow');
 }, 600_000);
-afterAll(async () => {
-  if (process.env.SHOW) console.log((await machine.run('grep . /root/all/pages')).split('\n').map((l) => JSON.parse(l).text).join('\n--\n'), await deployment.reknit('status'), await deployment.reknit('why dump'));
-  await machine.stop();
-});
+afterAll(() => machine.stop());
 
 async function pagesOf(name: string): Promise<readonly Page[]> {
   const lines = (await deployment.pagesAbout(name)).split('\n').filter(Boolean);
@@ -74,20 +71,19 @@ const hasStarted = (name: string, times: number): Promise<void> =>
   vi.waitFor(async () => expect(await deployment.starts(name)).toBeGreaterThanOrEqual(times), LATE);
 
 describe.concurrent('one agent', { timeout: 400_000 }, () => {
-  it('warns once of a job that fails twice, until a run has succeeded', async () => {
+  it('opens one warning for a job that fails twice, until a run has succeeded', async () => {
     await machine.run('touch /srv/dump.broken; ! systemctl start dump');
     const page = await isPaged('dump', /^the job dump has failed: .*\/etc\/dump\.conf/);
     expect(page).toMatchObject({ severity: 'warning', text: expect.stringContaining('exit code 3') });
-    await machine.run(
-      '! systemctl start dump; rm /srv/dump.broken; touch /srv/dump.slow; systemctl start --no-block dump',
-    );
+    await machine.run('! systemctl start dump; rm /srv/dump.broken; touch /srv/dump.slow; systemctl start --no-block dump');
     // The other test's page takes half a minute, in which a run that has only begun must not end this one.
     await isPaged('report', /report\.timer/);
     await deployment.shows('dump', { state: 'down' });
-    expect(await pagesOf('dump')).toHaveLength(1);
+    expect((await pagesOf('dump')).filter(({ text }) => text.startsWith('resolved'))).toEqual([]);
     await machine.run('rm /srv/dump.slow');
     await isPaged('dump', /^resolved/);
-    expect(await pagesOf('dump')).toHaveLength(2);
+    // A cause that is found late follows under the same incident.
+    expect(new Set((await pagesOf('dump')).map(({ incident }) => incident)).size).toBe(1);
   });
 
   it('warns of an enabled timer until it is active again', async () => {
@@ -110,7 +106,7 @@ describe.concurrent('one agent', { timeout: 400_000 }, () => {
     await machine.run('touch /srv/rotate.broken; ! systemctl start rotate');
     await isPaged('rotate', /^the job rotate has failed: .*\/etc\/rotate\.conf/);
     await machine.run('rm /srv/rotate.broken; systemctl start rotate');
-    await isPaged('rotate', /^resolved: rotate is healthy again/);
+    await isPaged('rotate', /^resolved: the job rotate is healthy again/);
   });
 
   it('pages a failed mount and the service that needs it as one failure', async () => {

@@ -1,5 +1,6 @@
 // The tables of components: their declarations, and the state of their instances.
 
+import { means } from '@reknit/base/codes';
 import { fillIn, subjectsOf } from '@reknit/config';
 import {
   describeRole,
@@ -96,6 +97,8 @@ export function instanceTable(
 
 function paintState(paint: Paint, state: SubjectState, { slow, isUnprobed, health }: Partial<InstanceRow> = {}): string {
   if (state === 'running' && isUnprobed) return health?.clients === 'serves' ? paint.green('serving') : 'running, not probed';
+  // To the engine a timer's job is finished for as long as nothing is wrong with it.
+  if (state === 'finished' && means(health?.reason, 'job.runs')) return 'running';
   if (state === 'running') return paint.green(state) + (slow === undefined ? '' : paint.yellow(', slow'));
   return (state === 'down' ? paint.red : state === 'degraded' ? paint.yellow : paint.dim)(state);
 }

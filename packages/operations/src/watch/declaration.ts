@@ -22,7 +22,8 @@ const HEAD = `# The services that "reknit watch" has found. Add probes where you
 # Give this file to a running watch with  reknit apply -f FILE , or start it with  reknit up -d -f FILE .
 # Nothing is restarted unless a component says  recover: { mode: active } ; see docs/watch.md.`;
 
-const WITHOUT_DECLARED = 'This lacks the probes, repairs and programs that a file has declared here. To change those, edit that file.';
+const WITHOUT_DECLARED =
+  'This lacks the probes, repairs and programs that a file has declared here. To change those, edit that file.';
 
 interface Entry {
   readonly component: string;

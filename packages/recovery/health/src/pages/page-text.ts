@@ -232,12 +232,15 @@ function moreOf({ kind, lead, subject, next, host }: PageContent): string {
   return host === undefined ? command : `${command}  (on ${host})`;
 }
 
+const nounOfWellJob = ({ lead }: PageContent): string | undefined =>
+  lead !== undefined && means(reasonIn(lead), 'job.waits', 'job.runs') ? `the job ${lead.name}` : undefined;
+
 function wordEnd(content: PageContent): string {
   const { at, since, lead, subject, incident, conditions, effects = [] } = content;
   const outage = content.outage === true && lead?.outage !== true;
   const isInstance = incident !== undefined && !isAboutCondition(incident) && lead?.kind === 'component' && !outage;
   const isUndeclared = lead === undefined && conditions !== undefined && (subject.includes('/') || subject === 'store');
-  const noun = isInstance ? subject : nounIn(content);
+  const noun = nounOfWellJob(content) ?? (isInstance ? subject : nounIn(content));
   const recovery =
     lead?.code === 'component.unprobed'
       ? `is ${lead.reason}`
