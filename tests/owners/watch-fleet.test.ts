@@ -80,6 +80,20 @@ it('ignores a service on all hosts through the file', async () => {
   for (const host of ['a', 'b']) await isPaged(new RegExp(`^resolved: mailer-on-${host}`));
 }, 300_000);
 
+it('expects all that follows from the orderly stop of one host, so that a reboot pages nobody', async () => {
+  const before = await headlines();
+  await b.run('systemctl stop reknit');
+  await vi.waitFor(async () => {
+    const { conditions } = JSON.parse((await a.try('reknit status --json --data /var/lib/reknit')).stdout);
+    const problems = conditions.filter(({ state }: { state: string }) => state !== 'ok');
+    expect(problems).toEqual(expect.arrayContaining(['host/b', 'store'].map((id) => expect.objectContaining({ id }))));
+    expect(problems.filter(({ expected }: { expected?: true }) => !expected)).toEqual([]);
+  }, SOON);
+  await b.run('systemctl start reknit');
+  await vi.waitFor(() => desk.run('reknit status'), SOON);
+  expect(await headlines()).toEqual(before);
+}, 300_000);
+
 it.each([
   ['a', 'to1', 'b'],
   ['b', 'to2', 'a'],

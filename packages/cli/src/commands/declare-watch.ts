@@ -10,7 +10,7 @@ export function addWatch(program: ReknitCommand): void {
     .command('watch')
     .summary('Show and page what is broken on this machine, and why')
     .description(
-      'Finds the services under systemd and Docker. Says which of them are broken and why, and keeps watching, so that pages, "reknit status", "why", "logs", "incidents" and the dashboard work. It needs no file, and restarts nothing. Channels and ignored names are kept in the data directory, and a running watch takes them up at once. Run it as root to read the journal and Docker; otherwise it says what it cannot see.',
+      'Finds the services and timers under systemd and Docker, and checks disks and certificates. Says what is broken and why, and keeps watching, so that pages, "reknit status", "why", "logs", "incidents" and the dashboard work. It needs no file, and restarts nothing. Channels and ignored names are kept in the data directory, and a running watch takes them up at once. Run it as root to read the journal and Docker; otherwise it says what it cannot see.',
     )
     .addOption(new Option('--once', 'print the result and exit').conflicts(OF_THE_AGENT))
     .addOption(
