@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, '..');
 
 /** These hold the texts of older versions, read logs and the output of other programs, or are checkers. */
 const EXEMPT =
-  /codes\/old-texts|member-refusals|\/causes\/|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^packages\/(simulator|drill|lab|etcd-api)\//;
+  /codes\/old-texts|member-refusals|\/causes\/|\/outcomes\/(?:lasting-errors|work-lines)|secrets\.ts|src\/redact|(pgbackrest|scratch-server|backup\/checks|check-files|wal-dump)\.ts|^packages\/(simulator|drill|lab|etcd-api)\//;
 /** The words of etcd and of other programs, which Reknit also writes or quotes. */
 const FOREIGN: readonly string[] = [
   ...[
