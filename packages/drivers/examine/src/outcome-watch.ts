@@ -102,7 +102,7 @@ export class OutcomeWatch {
       for (const piece of await log.read()) this.addPiece(log.source, piece, 'requests');
     }
     const from = Math.max(this.#readAt ?? at, at - SPREAD_MS_MAX);
-    const requests = this.#requests.add(spread([...this.#batches.values()], from, at));
+    const requests = this.#requests.add(spread([...this.#batches.values()], from, at), errors);
     this.#work.add({ at, lines: this.#lines, requests, errors, errorWeight });
     if (this.#hasGained) this.#gainedAt = at;
     [this.#readAt, this.#batches, this.#lines, this.#hasGained] = [at, new Map(), noLines(), false];

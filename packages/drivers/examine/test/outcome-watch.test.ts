@@ -175,6 +175,16 @@ describe('an error that goes on', () => {
     expect(server.treatments).toContain('errors fails-some');
   });
 
+  test.each([
+    ['[error] open() "/srv/app.css" failed (13: Permission denied)', 'the requests for one of its paths fail with status 403'],
+    ['[error] access forbidden by rule', undefined],
+  ])('decides whether a 403 on a few requests is a failure: %s', async (error, text) => {
+    const server = new Service('server');
+    await server.writes(30, () => [...requests(200, 12)(0), request(200, '/app.css')]);
+    await server.writes(25, () => [...requests(200, 12)(0), error, request(403, '/app.css')]);
+    expect(server.found['access-log']?.text).toBe(text);
+  });
+
   const scan: Output = () => ['URIError: URI malformed', '    at route (/srv/app.js:3:1)'];
   test.each<[string, ProgramRole, ...(readonly [number, Output])[]]>([
     ['the jobs go on', 'worker', [60, jobs], [120, both(jobs, harmless)]],

@@ -3,6 +3,7 @@
 import type { Millis } from '@reknit/base';
 import { type Said, say } from '@reknit/base/codes';
 import type { ClientEvidence, ClientsFailed } from '@reknit/model';
+import type { ErrorBlock } from '../causes/log/error-blocks.js';
 import type { LoggedRequest } from './access-lines.js';
 import {
   CLIENT_GAVE_UP,
@@ -27,6 +28,8 @@ const ABANDONED_MS: Millis = 5 * 60_000;
 /** After this many failures in a row it is not said to serve, although it is not yet said to fail. */
 const DOUBTFUL_FAILURES = 3;
 const PROVING_SUCCESSES = 12;
+/** A 403 is the server's own failure while it logs that it may not read a file. Its two logs are read a few seconds apart. */
+const DENIED = { words: /permission denied|\bEACCES\b/i, withinMs: 15_000 };
 const SOURCE = 'access-log';
 
 export interface DatedRequest extends LoggedRequest {
@@ -78,6 +81,7 @@ export class RequestHistory {
   /** The past has ended with failures, for which an earlier agent may have paged. A few successes must not end that page. */
   #successesOwed = 0;
   #standing: StandingFailure | undefined;
+  #deniedAt: number = Number.NEGATIVE_INFINITY;
 
   /** These requests are older than anything that is judged. They only tell which routes used to succeed. */
   learn(requests: readonly LoggedRequest[], log: string): void {
@@ -88,7 +92,9 @@ export class RequestHistory {
     }
   }
 
-  add(requests: readonly DatedRequest[]): RequestCounts {
+  /** @param errors those that the service has logged in the same reading */
+  add(requests: readonly DatedRequest[], errors: readonly ErrorBlock[] = []): RequestCounts {
+    this.#noteDenials(errors, requests.at(-1)?.at);
     const counts = { successes: 0, rejected: 0, failed: 0 };
     const added: Outcome[] = [];
     for (const request of requests.toSorted((a, b) => a.at - b.at)) {
@@ -97,7 +103,7 @@ export class RequestHistory {
       const kind = kindOf(request, route);
       if (kind !== undefined) counts[kind] += weight;
       if (kind === 'successes') this.#servedAt = at;
-      if (route === undefined || !(isSuccess(request) || isFailureOf(route, request))) continue;
+      if (route === undefined || !(isSuccess(request) || isFailureOf(route, request) || this.#isDenied(request))) continue;
       if (this.#successesOwed > 0) this.#successesOwed = isSuccess(request) ? this.#successesOwed - 1 : PROVING_SUCCESSES;
       const client = hashOf(request.address + request.agent);
       added.push({ at, weight, client, route, failure: isSuccess(request) ? undefined : status });
@@ -114,6 +120,14 @@ export class RequestHistory {
     const last = this.#outcomes.slice(-DOUBTFUL_FAILURES);
     const isDoubtful = this.#successesOwed > 0 || (last.length === DOUBTFUL_FAILURES && last.every(hasFailed));
     return this.#servedAt === undefined || isDoubtful ? undefined : { source: SOURCE, treatment: 'serves', at: this.#servedAt };
+  }
+
+  #noteDenials(errors: readonly ErrorBlock[], at: number | undefined): void {
+    if (at !== undefined && errors.some(({ headline }) => DENIED.words.test(headline))) this.#deniedAt = at;
+  }
+
+  #isDenied({ status, at }: DatedRequest): boolean {
+    return status === 403 && at - this.#deniedAt <= DENIED.withinMs;
   }
 
   #noteFailure(request: LoggedRequest, log: string): Route | undefined {
