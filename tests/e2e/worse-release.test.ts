@@ -48,7 +48,8 @@ test('a slow shop and a failing worker are paged once each, and a harmless relea
   await expect
     .poll(pages, PATIENCE)
     .toEqual([
-      expect.stringMatching(/^invoices .*revision 2 \(env.FIELD\).*\nlog +.*TypeError.*reknit rollback/s),
+      // Its lost successes may be noticed before the comparison has lasted, and that page names the revision in another row.
+      expect.stringMatching(/^invoices (?=.*revision 2 \(env.FIELD\)).*\nlog +.*TypeError.*reknit rollback/s),
       expect.stringMatching(
         /^shop .*revision 2 \(env.DELAY\)\n.*its probe takes [\d.]+ s, and took \d+ ms before.*reknit rollback/s,
       ),

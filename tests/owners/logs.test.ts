@@ -25,7 +25,7 @@ const FILES = {
 };
 /** What the page about each broken service says. */
 const PAGES = {
-  app: /TypeError.*logging-app\.mjs/,
+  nginx: /^nginx is down: app-1: .*TypeError.*logging-app\.mjs/,
   box: /TypeError.*logging-app\.mjs/,
   failing: /TypeError.*logging-app\.mjs/,
   calling: /127\.0\.0\.1:3004/,
@@ -89,7 +89,7 @@ it('sends one page for each outage, with its error and without a path, also afte
   await vi.waitFor(async () => {
     const texts = await pages('problem');
     for (const [name, told] of Object.entries(PAGES))
-      expect(texts.filter((text) => new RegExp(`^.*\\b${name}\\b`).test(text))).toEqual([expect.stringMatching(told)]);
+      expect(texts.filter((text) => text.startsWith(`${name} is `))).toEqual([expect.stringMatching(told)]);
   }, SOON);
   expect(JSON.stringify(await receivedOn(machine))).not.toMatch(/sesame|abracadabra/);
   expect(await statesOf()).toMatchObject({
