@@ -243,7 +243,7 @@ export function declarationOf(name: string, container: Container, stopTimeoutMs:
       .filter((entry) => !entry.includes(':service_completed_successfully'))
       .map((entry) => `${label('project')}/${entry.split(':')[0]}`),
     instances: [],
-    isRestartedByOwner: !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? '') || slotOf(Config.Labels) !== undefined,
+    isRestartedByOwner: !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? ''),
     hasHealthCheck: (Config.Healthcheck?.Test?.[0] ?? 'NONE') !== 'NONE',
     hasUnloadedEdits: false,
     ...(Config.WorkingDir !== '' && { cwd: Config.WorkingDir }),

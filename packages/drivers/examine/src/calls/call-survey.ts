@@ -54,7 +54,7 @@ export class CallSurvey {
     for (const each of all) this.#noteSurvey(each, map);
     const owned = all.filter(({ view }) => view.owned !== undefined);
     const containers = owned.filter((each) => networkPidOf(each) !== undefined);
-    const units = owned.filter(({ view }) => view.owned?.wiring.kind === 'unit' || isInOwnNetwork(view.pids()[0]));
+    const units = owned.filter(usesHostNetwork);
     await this.#readContainers(containers, map, now, networksMax);
     await this.#readHost(units, map, now);
   }
@@ -150,7 +150,8 @@ const isServerPath = (path: string | undefined): boolean =>
   path !== undefined && /^\/(?!(?:var\/)?run\/(?:systemd|dbus|user|containerd|docker))/.test(path);
 
 const networkOf = (pid: number | 'self' | undefined): string => (pid === undefined ? '' : readLink(`/proc/${pid}/ns/net`));
-const isInOwnNetwork = (pid: number | undefined): boolean => networkOf(pid) === networkOf('self');
+const usesHostNetwork = ({ view }: Service): boolean =>
+  view.owned?.wiring.kind === 'unit' || (view.owned?.network === undefined && networkOf(view.pids()[0]) === networkOf('self'));
 const sharesNetwork = ({ view }: Service, pid: number): boolean =>
   view.owned?.wiring.kind === 'container' && view.owned.network === undefined && networkOf(view.pids()[0]) === networkOf(pid);
 
