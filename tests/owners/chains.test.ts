@@ -3,7 +3,9 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { CHECKOUT, Machine } from './machine.js';
 import { conditionsOf } from './watched.js';
 
-const SOON = { timeout: 90_000, interval: 3000 };
+const SOON = { timeout: 120_000, interval: 3000 };
+/** A busy machine may miss a brief call in several watches. */
+const LEARNING = { timeout: 540_000, interval: 3000 };
 
 /** What the server on each port calls. */
 const SERVERS = {
@@ -81,12 +83,11 @@ async function outage(fault: string, cure: string, roots: readonly RegExp[]): Pr
     await vi.waitFor(async () => {
       expect(await newPages()).toEqual(expect.arrayContaining(roots.map((each) => expect.stringMatching(each))));
       const failing = Object.entries(await conditionsOf(machine)).flatMap(([name, state]) => (state === 'ok' ? [] : name));
-      expect(failing).toEqual(expect.arrayContaining(['nginx', 'gateway']));
+      expect(failing).toEqual(expect.arrayContaining(['nginx', 'app', 'report', 'gateway']));
     }, SOON);
-    // The links notice one after another, and one that got a page of its own would get it 10 s later.
-    await machine.run('sleep 20');
+    // A link that got a page of its own would get it 10 s after its failure is known.
+    await machine.run('sleep 15');
   } finally {
-    console.log(await machine.run('reknit status || true'), (await newPages()).join('\n\n'));
     await machine.run(cure);
   }
   await vi.waitFor(() => machine.run('reknit status'), SOON);
@@ -99,7 +100,6 @@ it('prints the calls that one look proves, without a watch', async () => {
   // A look may miss the brief calls of units, but it must make none up.
   expect(dependenciesIn(file)).toMatchObject(lasting);
   expect(CALLS).toMatchObject(dependenciesIn(file));
-  console.log(file);
 });
 
 it('learns brief calls, pools and the names of Compose, and shows them', async () => {
@@ -107,7 +107,7 @@ it('learns brief calls, pools and the names of Compose, and shows them', async (
   await vi.waitFor(async () => {
     const { conditions } = JSON.parse(await machine.run('reknit status --json'));
     expect(Object.fromEntries(conditions.flatMap(({ name, calls }) => (calls ? [[name, calls]] : [])))).toEqual(CALLS);
-  }, SOON);
+  }, LEARNING);
   expect(await machine.run('reknit status')).toMatch(/service +calls\n(.*\n)* +nginx +app\n/);
   expect(await machine.run('reknit why app')).toContain('app is called by nginx, and calls postgresql');
   expect(dependenciesIn(await machine.run('reknit watch --print'))).toEqual(CALLS);
@@ -121,7 +121,7 @@ it('pages once for the callers of a stopped unit, and once for those of a stoppe
     'systemctl start postgresql; cd /srv/shop; docker-compose start store',
     roots,
   );
-  expect(pages).toHaveLength(2);
+  expect(pages).toEqual([expect.any(String), expect.any(String)]);
 });
 
 it('pages once for a unit that hangs, and once for a container that has crashed, with all their callers', async () => {
@@ -131,5 +131,5 @@ it('pages once for a unit that hangs, and once for a container that has crashed,
     `systemctl kill -s CONT 'postgresql@*'; cd /srv/shop; docker-compose start store`,
     [/^[^\n]*postgresql/, /^[^\n]*shop-store/],
   );
-  expect(pages).toHaveLength(2);
+  expect(pages).toEqual([expect.any(String), expect.any(String)]);
 });

@@ -64,11 +64,11 @@ it('does not call a program quiet that the failure of another is put down to', a
   fail('n1', { ...SLOW, confidence: 'likely' });
   await pass(20);
   const text = printed(agent.engine.why('n3'));
-  expect(text).toMatch(/n1 is down: n3 is slow.*n3: it passes its own probes, but makes n1 fail \(likely\)/s);
+  expect(text).toMatch(/n1 is down: n3 is slow.*n3: it runs, but makes n1 fail \(likely\)/s);
   expect(text).not.toContain('all quiet');
   expect(printed(agent.engine.why('n2'))).toContain('all quiet');
   expect(conditionLines(recordingTerminal().paint, 'degraded', agent.engine.conditions())).toContain(
-    '  suspect   n3: it passes its own probes, but makes n1 fail (likely)',
+    '  suspect   n3: it runs, but makes n1 fail (likely)',
   );
 });
 
@@ -78,7 +78,7 @@ it('does not call a program quiet that holds the connections which another lacks
   const summary = joined([full, say('evidence.consumer', { instance: 'n2', count: 151 })]);
   fail('n1', { ...SLOW, confidence: 'likely', summary: summary.text, ...codeAndValues(summary) });
   await pass(20);
-  expect(printed(agent.engine.why('n2'))).toMatch(/n2 holds 151.*n2: it passes its own probes, but makes n1 fail/s);
+  expect(printed(agent.engine.why('n2'))).toMatch(/n2 holds 151.*n2: it runs, but makes n1 fail/s);
 });
 
 it('prints a cause with much evidence in six lines, and the rest on request', async () => {

@@ -126,8 +126,8 @@ describe('the watch for brief calls', () => {
 
   test('begins at once for an unknown caller, and ends up hourly if that is no service', () => {
     const seconds = watchesInOneDay([], false);
-    expect(seconds.slice(0, 6)).toEqual([0, 15, 75, 315, 1275, 4875]);
-    expect(seconds.length).toBeLessThan(30);
+    expect(seconds.slice(0, 6)).toEqual([0, 15, 45, 105, 225, 465]);
+    expect(seconds.length).toBeLessThan(35);
   });
 
   test('waits for minutes once a caller is known', () => {

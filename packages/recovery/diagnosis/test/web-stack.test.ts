@@ -122,6 +122,18 @@ describe('without any probe', () => {
     expect(cause?.chain?.map(({ component }) => component)).toEqual(['front', 'app', 'db']);
   });
 
+  test('a stopped database is the root of the errors about its missing socket', async () => {
+    const path = '/var/run/postgresql/.s.PGSQL.5432';
+    const { dependencies, traffic } = factsOf('app', ['db']);
+    const app = {
+      ...UNPROBED,
+      errors: logged(`psql: error: connection to server on socket "${path}" failed: No such file or directory`),
+      traffic: { ...traffic!, declared: [], subjects: { [path]: 'db-1' } },
+      dependencies: [{ ...dependencies[0]!, addresses: [path], state: 'down' } as const],
+    };
+    expect(await linksOf({ front, app, db: 'stopped' })).toEqual(['front', 'app', 'db']);
+  });
+
   test('a name that no container has is still a failure of DNS', () => {
     const facts = factsOf('app', ['db']);
     const dependencies = [{ ...facts.dependencies[0]!, addresses: ['store'], state: 'down', isFoundByName: true } as const];

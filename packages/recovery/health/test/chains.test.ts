@@ -1,4 +1,5 @@
 // nginx → app → db as units without probes, whose clients show their failures. Each outage must be one page.
+import { say } from '@reknit/base/codes';
 import { blamesOn, deriveConditions } from '@reknit/health';
 import { expect, test } from 'vitest';
 import { covers, duePages, followEpisodes } from '../src/pages/paging.js';
@@ -19,7 +20,12 @@ function pagesOf(conditions) {
   return duePages(episodes, { now: 12_000, conditions, alarms: [] }).map((page) => page.map(({ name }) => name).sort());
 }
 
-const fails = (clients: string, more: object = {}) => ({ clients, forMs: 5000, problem: { text: 'its clients fail' }, ...more });
+const fails = (clients: string, more: object = {}) => ({
+  clients,
+  forMs: 5000,
+  problem: say('instance.fails-clients', { reason: 'no answer' }),
+  ...more,
+});
 const STOPPED = { activity: 'stopped', forMs: 6000, problem: { text: 'it was stopped' } };
 const tracedToDb = (...names: string[]) => ({
   rootCause: {
@@ -74,4 +80,17 @@ test('a database that is back is not blamed for a caller whose next client has n
 test('a link without a probe that only passes a failure on is no suspect', () => {
   const conditions = conditionsOf({ db: STOPPED, nginx: fails('fails-all', tracedToDb('nginx', 'app')) });
   expect(blamesOn(conditions, conditions)).toEqual([]);
+});
+
+test.each([
+  [30_000, 0],
+  [60_000, 1],
+])('a caller that still fails its clients %i ms after its root is back gets %i pages', (afterMs, count) => {
+  const app = fails('fails-all');
+  const during = conditionsOf({ db: { activity: 'failing', forMs: 6000, problem: { text: 'it has crashed' } }, app });
+  const alarms = [{ conditions: ['component/db'], isOutage: true }];
+  let episodes = followEpisodes(new Map(), { now: 0, conditions: during, alarms }, []);
+  const conditions = conditionsOf({ app });
+  for (let now = 1000; now <= afterMs; now += 1000) episodes = followEpisodes(episodes, { now, conditions, alarms: [] }, []);
+  expect(duePages(episodes, { now: afterMs, conditions, alarms: [] })).toHaveLength(count);
 });

@@ -154,7 +154,7 @@ export const CAUSES = {
   'term.keyspace': 'keyspace {name}',
   'term.likely': '{cause} (likely)',
   'term.link-failing': 'it fails',
-  'term.link-passing': 'it passes its own probes',
+  'term.link-passing': 'it shows no failure of its own',
   'term.link-slow': 'it answers slowly',
   'term.local-ports': 'local ports',
   'term.member': 'member {name}',

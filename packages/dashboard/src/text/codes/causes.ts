@@ -396,7 +396,7 @@ export const CAUSES = {
   'term.keyspace': '键空间 {name}',
   'term.likely': '{cause}（很可能）',
   'term.link-failing': '它出现故障',
-  'term.link-passing': '它通过了自己的探测',
+  'term.link-passing': '它自身没有显示故障',
   'term.link-slow': '它应答缓慢',
   'term.local-ports': '本地端口数',
   'term.member': '成员 {name}',

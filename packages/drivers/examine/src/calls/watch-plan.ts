@@ -3,7 +3,7 @@ import { backOffMs, type Millis } from '@reknit/base';
 
 const AGAIN = { first: 15_000, max: 3_600_000 };
 /** A callee with a known caller may have a second one, which is looked for as seldom as after this many watches. */
-const WATCHES_IF_EXPLAINED = 3;
+const WATCHES_IF_EXPLAINED = 5;
 const CALLEES_MAX = 64;
 
 interface Entry {
@@ -11,8 +11,7 @@ interface Entry {
   readonly dueAt: number;
 }
 
-/** The pause grows fourfold. */
-const after = (watches: number, now: Millis): Entry => ({ watches, dueAt: now + backOffMs(AGAIN, 2 * (watches - 1)) });
+const after = (watches: number, now: Millis): Entry => ({ watches, dueAt: now + backOffMs(AGAIN, watches - 1) });
 
 export class WatchPlan {
   readonly #entries: Map<string, Entry> = new Map();

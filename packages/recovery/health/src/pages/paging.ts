@@ -43,6 +43,8 @@ const RELAPSE_MS_MAX: Millis = 60_000;
 
 /** When a cause is over, its effects get this time to end too. */
 export const AFTER_CAUSE_MS: Millis = 10_000;
+/** Only its next clients show that a caller has recovered, and it may first have to work off those that have waited. */
+const CALLER_RECOVERS_MS: Millis = 45_000;
 /** A condition is over once it has stayed away this long, so that one that flaps is paged once. */
 export const SETTLED_MS: Millis = 5000;
 
@@ -154,7 +156,9 @@ export function duePages(episodes: Episodes, situation: Situation): readonly (re
     .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
   const isDue = (condition: HealthCondition): boolean =>
     hasLasted(episodes.get(lastingKey(condition)), graceOf(condition), now) ||
-    (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now));
+    (isUrgent(condition) &&
+      hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now) &&
+      !mayBeRecovering(condition, episodes, now));
   const causes = new Set(
     open
       .filter((each) => (situation.isDue ?? isDue)(each) && !isLeftToOthers(each, episodes, situation))
@@ -199,6 +203,12 @@ function graceOf(condition: HealthCondition): Millis {
   if (kind === 'revision' && name !== 'fleet') return 0;
   return backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[kind];
 }
+
+const mayBeRecovering = (condition: HealthCondition, episodes: Episodes, now: Millis): boolean =>
+  condition.failsClients === true &&
+  condition.calls !== undefined &&
+  means(reasonIn(condition), 'instance.fails-clients') &&
+  now - (episodeOf(episodes, condition)?.coveredAt ?? Number.NEGATIVE_INFINITY) < CALLER_RECOVERS_MS;
 
 const hasLasted = (episode: Episode | undefined, graceMs: Millis, now: Millis): boolean =>
   episode !== undefined && now - episode.since >= graceMs && now - episode.coveredAt >= AFTER_CAUSE_MS;

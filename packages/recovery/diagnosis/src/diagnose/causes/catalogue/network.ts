@@ -18,7 +18,7 @@ import {
   system,
 } from '../cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError } from '../facts.js';
-import { addressesIn, hostNameIn, hostOf, portOf } from '../log/mentions.js';
+import { addressesIn, hostNameIn, hostOf, portOf, socketsIn } from '../log/mentions.js';
 import { describeWait, isAwaited, stalledServer, TIMEOUT } from '../waiting.js';
 import { isBug } from './deployment.js';
 
@@ -190,6 +190,7 @@ const BROKEN =
 const ANSWERS_BADLY =
   /(?:(?<!requests fail with )status|code|HTTP|error|returned|answered|responded)\W{1,3}(?:50[0234]|429)\b|bad gateway|service unavailable|too many requests|rate limit/i;
 
+const NO_SOCKET = /(?:\.sock|\.s\.PGSQL).{0,40}(?:no such file|ENOENT|\(2\))/;
 const OF_CALL = anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY);
 
 const isDown = ({ state }: DependencyFacts): boolean => state === 'down' || state === 'failing';
@@ -227,6 +228,12 @@ const supportBeside = ({ relation }: DependencyFacts, { state, errors, probe }: 
   !errors.some(isBug)
     ? 'confirmed'
     : 'guessed';
+
+/** A server removes its Unix socket when it stops, so its callers miss a file. */
+function goneSocketIn(error: LoggedError, facts: CauseFacts): DependencyFacts | undefined {
+  const sockets = socketsIn(error);
+  return othersOf(facts).find(({ state, addresses }) => state === 'down' && sockets.some((each) => addresses.includes(each)));
+}
 
 /** The callee is reached, but gives an error or breaks the connection. */
 function answeringBadly(error: LoggedError, callee: Callee, facts: CauseFacts): Finding | undefined {
@@ -279,11 +286,13 @@ export const dependencyDown: CauseEntry = {
   afterChange: 'abrupt',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
   confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
-  clue: anyOf(OF_CALL, nameNotResolved.clue!),
+  clue: anyOf(OF_CALL, nameNotResolved.clue!, NO_SOCKET),
   fromError(error, facts) {
-    const gone = goneContainerIn(error, facts);
+    const gone = goneContainerIn(error, facts) ?? goneSocketIn(error, facts);
     if (gone !== undefined || !says(error, OF_CALL))
-      return gone && downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined));
+      return (
+        gone && downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined || socketsIn(error).length > 0))
+      );
     if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
     const socket = pathsOf(error, facts).find(({ path }) => /sock|\.s\.PGSQL/.test(path));
     if (socket !== undefined) return says(error, /denied/i) ? undefined : downCallee(calleeAt(socket.path, facts), 'said');
