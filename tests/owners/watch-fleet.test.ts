@@ -71,7 +71,10 @@ it('traces the errors of a proxy on one host to the service on the other, and pa
   await isPaged(/^resolved: api-on-b/);
   await vi.waitFor(async () => expect(await proxyCondition()).toMatchObject({ state: 'ok' }), LATER);
   await desk.run('rm load');
-  expect((await headlines()).slice(before)).toEqual([expect.stringMatching(/^api-on-b is down/), expect.stringMatching(/^resolved/)]);
+  expect((await headlines()).slice(before)).toEqual([
+    expect.stringMatching(/^api-on-b is down/),
+    expect.stringMatching(/^resolved/),
+  ]);
 }, 300_000);
 
 it('ignores a service on all hosts through the file', async () => {

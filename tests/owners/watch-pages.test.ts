@@ -107,7 +107,9 @@ it('goes on watching after a boot at which its only program cannot start, and pa
     echo 'components: { nap: { command: /srv/nap 1d } }' >>reknit.yaml; reknit apply -f reknit.yaml
     rm /srv/nap; systemctl restart reknit-watch`);
   await isPaged(/^nap is down/);
-  expect(await machine.run('systemctl show -p ActiveState -p NRestarts reknit-watch | sort')).toBe('ActiveState=active\nNRestarts=0');
+  expect(await machine.run('systemctl show -p ActiveState -p NRestarts reknit-watch | sort')).toBe(
+    'ActiveState=active\nNRestarts=0',
+  );
 });
 
 it('ends the watch and removes its unit', async () => {

@@ -3,7 +3,14 @@
 import { means } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/engine';
 import { type Incident, isClosed } from '@reknit/model';
-import { databaseWarnings, failedJobWarnings, instanceIfFound, isComponentAt, type OrderKind, siteOf } from '@reknit/operations/cluster';
+import {
+  databaseWarnings,
+  failedJobWarnings,
+  instanceIfFound,
+  isComponentAt,
+  type OrderKind,
+  siteOf,
+} from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
 import { describeMissingReplicas } from '@reknit/operations/keyspaces';
 import { giveOrder, type OrderOptions, type OrderResult, subjectsOfOrder } from '@reknit/operations/orders';

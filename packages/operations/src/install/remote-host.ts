@@ -57,7 +57,16 @@ if agentRuns; then kill -TERM "$agent"; waitWhile agentRuns || kill -KILL "$agen
  * What the watch finds wrong with a machine does not hold an installation back. Neither does a `revision`: an upgrade makes the
  * fall-back of an older agent visible, while the program serves as before and somebody is paged.
  */
-const OWN_KINDS: readonly HealthCondition['kind'][] = ['host', 'member', 'store', 'keyspace', 'backup', 'certificates', 'proxy', 'agent'];
+const OWN_KINDS: readonly HealthCondition['kind'][] = [
+  'host',
+  'member',
+  'store',
+  'keyspace',
+  'backup',
+  'certificates',
+  'proxy',
+  'agent',
+];
 
 export interface Replacement {
   readonly swap?: Swap | undefined;

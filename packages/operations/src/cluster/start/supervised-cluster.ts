@@ -185,7 +185,7 @@ export class SupervisedCluster {
         dataDir,
         runtime,
         components: settings.components,
-        runsMore: hasCluster(layout) || discovers(settings.watch),
+        runsMore: runsMoreThanComponents(layout, settings),
         tell: watcher.onNote,
         tellObstacle: watcher.onObstacle,
       });
@@ -388,6 +388,8 @@ export class SupervisedCluster {
     throw new OperationError(`process ${pid} has not exited after ${GONE_WITHIN_MS / 1000} s`, `end it with  kill -9 ${pid}`);
   }
 }
+
+const runsMoreThanComponents = (layout: Layout, { watch }: OpenSettings): boolean => hasCluster(layout) || discovers(watch);
 
 /** Passes a text on only when the next reminder is due. */
 function reminder(tell: (text: string) => void): (text: string) => void {
