@@ -1,7 +1,7 @@
 // One watch without a file, beside disks and certificates that go wrong at the same time, and beside some that only look so.
 import { readFileSync } from 'node:fs';
 import type { HealthCondition } from '@reknit/health';
-import type { HumanPage } from '@reknit/model';
+import type { HumanPage, Incident } from '@reknit/model';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, beforeAll, expect, it, onTestFailed, vi } from 'vitest';
 import { DAY_MS, datedCertificate } from '../support/dated-certificate.js';
@@ -105,7 +105,7 @@ it('says that a renewed file is not loaded, and no longer warns after the reload
     reason: expect.stringContaining('/tls/shop.test.pem holds a newer certificate, which nginx has not loaded'),
     next: 'systemctl reload-or-restart nginx',
   });
-  await machine.run('reknit watch -d --page "command:/root/page resolved=true"');
+  await machine.run('reknit watch -d --page command:/root/page');
   expect(await paged(/shop.test.*\n[\s\S]*reload nginx/)).toMatchObject({ severity: 'warning' });
   await machine.run('systemctl reload nginx');
   await vi.waitFor(() => machine.run('reknit status'), SOON);
@@ -154,11 +154,12 @@ it('ends the pages once all is mended or ignored, and has connected to no other 
   await issue('api', 60 * DAY_MS);
   await machine.run(`rm -r /srv/{full,orders}/dump /srv/inodes/sessions; mount -o remount,rw /srv/turned; docker restart -t 0 api
     systemctl reset-failed orders; systemctl start orders; reknit watch --ignore /srv/log`);
-  await Promise.all([
-    paged(/^resolved: api /),
-    paged(/^resolved: the disk of \/srv\/turned /),
-    paged(/^resolved: the disk of \/srv\/log /),
-  ]);
+  await paged(/^resolved: api /);
+  await vi.waitFor(async () => {
+    const { incidents }: { incidents: Incident[] } = JSON.parse(await machine.run('reknit incidents --json'));
+    const ofMachine = incidents.filter(({ subject }) => /^(?:disk|tls)\//.test(subject));
+    expect(new Set(ofMachine.map(({ phase }) => phase.kind))).toEqual(new Set(['resolved']));
+  }, SOON);
   await vi.waitFor(() => machine.run('reknit status'), SOON);
   expect(await machine.run('journalctl -u files -u orders -o cat')).not.toContain('connected');
   expect(await machine.run('cat /var/log/nginx/access.log; grep -v notice /var/log/nginx/error.log || true')).toBe('');
