@@ -19,7 +19,9 @@ export function newestErrorIn({ errors }: CauseFacts): readonly string[] {
 /** Leaves out an end of a chain whose errors have ceased while those of the other last, as the manual says. */
 export function newestErrorsOf(ends: readonly CauseFacts[]): readonly (readonly string[])[] {
   const lasting = ends.filter(({ at, errors, wellUntil = 0, caller }) =>
-    errors.some(({ source, lastAt }) => source === 'log' && at - lastAt < CEASED_MS && (caller !== undefined || lastAt > wellUntil)),
+    errors.some(
+      ({ source, lastAt }) => source === 'log' && at - lastAt < CEASED_MS && (caller !== undefined || lastAt > wellUntil),
+    ),
   );
   return (lasting.length > 0 ? lasting : ends).map(newestErrorIn);
 }

@@ -45,15 +45,13 @@ test('a slow shop and a failing worker are paged once each, and a harmless relea
   const applied = await site.command('apply');
   expect([applied.code, applied.output]).toEqual([0, expect.stringMatching(/warning: shop: it is worse since revision 2/)]);
   expect(applied.output).not.toMatch(/warning: harmless/);
-  await expect
-    .poll(pages, PATIENCE)
-    .toEqual([
-      // Its lost successes may be noticed before the comparison has lasted, and that page names the revision in another row.
-      expect.stringMatching(/^invoices (?=.*revision 2 \(env.FIELD\)).*\nlog +.*TypeError.*reknit rollback/s),
-      expect.stringMatching(
-        /^shop .*revision 2 \(env.DELAY\)\n.*its probe takes [\d.]+ s, and took \d+ ms before.*reknit rollback/s,
-      ),
-    ]);
+  await expect.poll(pages, PATIENCE).toEqual([
+    // Its lost successes may be noticed before the comparison has lasted, and that page names the revision in another row.
+    expect.stringMatching(/^invoices (?=.*revision 2 \(env.FIELD\)).*\nlog +.*TypeError.*reknit rollback/s),
+    expect.stringMatching(
+      /^shop .*revision 2 \(env.DELAY\)\n.*its probe takes [\d.]+ s, and took \d+ ms before.*reknit rollback/s,
+    ),
+  ]);
   expect((await status()).instances.map(({ restarts }) => restarts)).toEqual([1, 1, 1]);
   const dashboard = new DashboardClient(JSON.parse((await site.command('dashboard', '--json')).output));
   const figures = expect.objectContaining({ summary: expect.stringMatching(/takes [\d.]+ s, and took \d+ ms before/) });

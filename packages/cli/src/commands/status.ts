@@ -210,7 +210,8 @@ function show(terminal: Terminal, report: Report): void {
   const asked = { cluster, underWay, layout: layoutIn(cluster), members, agent, isHealthy: health === 'healthy' };
   for (const line of whyUnreachable(asked)) terminal.line(`  ${paint.red('unreachable')}  ${line}`);
   const ofStore = agent?.backup === undefined ? [] : backupLines(paint, agent.backup, Date.now());
-  for (const line of [...ofStore, ...databaseBackupLines(paint, conditions), ...watchLines(paint, agent, conditions)]) terminal.line(line);
+  for (const line of [...ofStore, ...databaseBackupLines(paint, conditions), ...watchLines(paint, agent, conditions)])
+    terminal.line(line);
   showAgent(terminal, agent);
   for (const { text } of report.unsafe ?? []) terminal.line(`  ${paint.red('unsafe')}  ${text}`);
   const note = noteOnOtherDirectory(cluster);

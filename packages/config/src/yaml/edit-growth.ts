@@ -20,7 +20,8 @@ export function withTransplant(text: string, { source, paths, fields }: Transpla
   const [pages, own] = [standalone(from.get('pages', true), 'pages', { from, paths }), target.get('pages', true)];
   if (isSeq(pages) && isSeq(own)) own.items.push(...pages.items);
   else if (isSeq(pages)) target.set('pages', pages);
-  if (from.has('watch') && !target.has('watch')) target.set('watch', standalone(from.get('watch', true), 'watch', { from, paths }));
+  if (from.has('watch') && !target.has('watch'))
+    target.set('watch', standalone(from.get('watch', true), 'watch', { from, paths }));
   return target.toString({ lineWidth: 0 });
 }
 
