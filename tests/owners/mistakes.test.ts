@@ -55,17 +55,18 @@ it('reports a container that could not be started, but not one that was only cre
   expect(found.spare).toBeUndefined();
 });
 
-it('reports an enabled unit after reset-failed or a stray kill, but not after a stop or the end of its work', async () => {
+it('reports an enabled unit after reset-failed or a stray kill, shows its stop, and leaves out the end of its work', async () => {
   await enable('reset', 'ExecStart=/bin/cat /etc/reset.conf');
   await enable('done', 'ExecStart=/bin/true');
   for (const name of ['killed', 'stopped']) await enable(name, 'ExecStart=/bin/sleep 1000');
   await until('systemctl is-failed reset');
   await machine.run('systemctl reset-failed; systemctl stop stopped; kill $(systemctl show -P MainPID killed)');
   const found = await look();
-  await machine.run('systemctl disable reset killed');
+  await machine.run('systemctl disable reset killed stopped');
   expect(found.reset).toMatch(/^down: .*reset\.conf/);
   expect(found.killed).toMatch(/^down: .*SIGTERM/);
-  expect([found.done, found.stopped]).toEqual([undefined, undefined]);
+  expect(found.stopped).toMatch(/^stopped: it was stopped through systemd/);
+  expect(found.done).toBeUndefined();
 });
 
 it('does not say that a server has finished at its start if it ran until its own stop command', async () => {
@@ -111,7 +112,7 @@ it('tells each failure once, claims no repair, and ends the alarm of what was me
   expect(status.match(/systemd does not start it again/g)).toHaveLength(1);
   expect(status).not.toMatch(/under way|of 1 instance/);
   await machine.run(`cd /etc; touch ${loops.map((name) => `${name}.conf`).join(' ')}; systemctl reset-failed job`);
-  await until('reknit status | grep "no failure was found" && reknit status | grep "no open incident"');
+  await vi.waitFor(async () => expect(await said('reknit status')).toMatch(/no failure was found.*no open incident/s), SOON);
 });
 
 it('pages the reason for a mistyped name, and says how to end a forgotten watch', async () => {

@@ -12,6 +12,7 @@ const ENTRIES = [
   'host/dist/member/index.js',
   'host/dist/agent/index.js',
   'operations/dist/dashboard/server.js',
+  'cli/dist/print-error.js',
   'cli/dist/program.js',
   'cli/dist/tasks.js',
 ];
@@ -53,6 +54,14 @@ test('a second build in the middle of the first takes no file away from it, and 
   });
   expect(stdout).toBe('interleaved');
   const packed = join(home, 'packages/cli/dist/packed');
-  expect(readdirSync(packed)).toEqual(['agent.js', 'dashboard.js', 'member.js', 'program.js', 'stamp.json', 'tasks.js']);
+  expect(readdirSync(packed)).toEqual([
+    'agent.js',
+    'dashboard.js',
+    'error.js',
+    'member.js',
+    'program.js',
+    'stamp.json',
+    'tasks.js',
+  ]);
   expect(readFileSync(join(packed, 'member.js'), 'utf8')).toContain(ENTRIES[0]);
 });
