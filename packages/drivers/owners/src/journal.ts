@@ -112,7 +112,8 @@ export const restartTimesOf = async (env: Environment, unit: string): Promise<re
 
 export async function outputOf(env: Environment, unit: string, { after, linesMax }: OutputRange): Promise<readonly OutputLine[]> {
   // With a cursor, journalctl would return the oldest lines after it, and not the newest.
-  const entries = await newest(env, linesMax, [`_SYSTEMD_UNIT=${unit}`, '+', FROM_SYSTEMD, `UNIT=${unit}`]);
+  // A process that systemd forks to set a unit up may be gone before the journal has found out its unit, but it names that itself.
+  const entries = await newest(env, linesMax, [`_SYSTEMD_UNIT=${unit}`, '+', '_UID=0', `UNIT=${unit}`]);
   const lines = entries.map(({ line }) => line);
   if (after === undefined) return lines;
   const place = lines.findIndex(({ cursor }) => cursor === after);
