@@ -227,6 +227,7 @@ export {
   sameAsk,
   WATCHDOG_KILLS_AT,
 } from './state/promises.js';
+export { type BegunRun, type Run, RunBook, type RunEnd } from './state/run-book.js';
 export {
   hasAlarm,
   isBeingRestored,
