@@ -80,15 +80,6 @@ test('the server behind a full proxy is blamed only if it does not read, or if a
   expect(causes).toEqual(['pool-exhausted', 'dependency-slow', 'dependency-slow']);
 });
 
-test('a dependency on another host is named beside its own address, but not beside a second one', () => {
-  const { facts } = RECORDINGS.find(({ name }) => name === 'go-expired')!;
-  const errors = [{ ...facts.errors[0]!, headline: 'certificate has expired', lines: ['certificate has expired'] }];
-  const dependencies = [{ name: 'auth', relation: 'declared', addresses: [], state: 'unknown', errors: [], clientPorts: [] }];
-  const blamedWith = (...declared: readonly string[]) =>
-    findRootCause({ ...facts, errors, peers: [], dependencies, traffic: { declared } } as unknown as CauseFacts)?.blamed?.name;
-  expect([blamedWith('10.0.0.3:9020'), blamedWith('10.0.0.3:9020', 'pay.example:443')]).toEqual(['auth', undefined]);
-});
-
 test.each([
   ['unit-failed', 'it needs vpn, which has failed'],
   ['unit-ended', 'it needs vpn, which has become inactive by itself'],

@@ -1,11 +1,12 @@
 // One examination. It reads the errors first, and then runs the other collectors side by side under one deadline.
 
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
 import {
   addressesIn,
   type CauseFacts,
+  certificateExpired,
   type ErrorBlock,
   errorBlocksIn,
   isSilent,
@@ -39,6 +40,7 @@ import { collectHost } from './host-facts.js';
 import type { DiskCheck } from './machine/disk-check.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
 import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
+import { programsOf } from './program-kind.js';
 import { hasServed, NEW_ERRORS_MS, type Recorder, type Run, suspectSince, versionOf } from './recorder.js';
 import { compareSockets } from './socket-facts.js';
 import { type AskedProbe, mountsOf, type SubjectView } from './subject-view.js';
@@ -105,6 +107,7 @@ export class FactCollection {
       isService: isService(view.managed.component),
       isJob: view.managed.component.policy.oneShot,
       isDatabase: view.managed.component.replication !== undefined,
+      programs: this.#pids.length > 0 ? programsOf(this.#pids) : [basename(view.managed.instance.command)],
       about: request.about,
       caller: request.caller,
       unserved,
@@ -389,12 +392,17 @@ export class FactCollection {
     const isOwn = (address: string): boolean => /^(?:127|0)\./.test(address) && [...own, ...ports].includes(portOf(address));
     const read = await within(FILES_MS_MAX, this.#declaredFiles(mounts));
     const files = read ?? new Map<string, string>();
-    // An address in a script only helps to find a supervised instance. It is neither contacted nor resolved.
+    // An address in a script only helps to find a supervised instance. It is not resolved, and no other service is contacted for it.
     const inSettings = addressesInFiles(
       [...files].flatMap(([path, text]) => (CONFIG_FILE.test(path) || managed.component.config.includes(path) ? text : [])),
     );
     const configured = errors.flatMap(addressesIn).filter((address) => inSettings.includes(address));
-    const declared = [...declaredAddresses(managed, view.secrets()), ...configured].filter((address) => !isOwn(address));
+    const { fleetAddresses = [] } = this.#request;
+    const fleetPorts = fleetAddresses.map((address) => portOf(address.split('@')[0]!));
+    // Such an error seldom names its server, so the supervised ones are asked for their certificates.
+    const inScripts = errors.some((error) => says(error, certificateExpired.clue!)) ? addressesInFiles(files.values()) : [];
+    const supervised = inScripts.filter((address) => fleetAddresses.includes(address));
+    const declared = [...declaredAddresses(managed, view.secrets()), ...configured, ...supervised].filter((each) => !isOwn(each));
     const { listens } = recorder.habits;
     if (read === undefined) this.#add({ isPartial: true });
     else recorder.habits.configured = [...new Set([...declared, ...addressesInFiles(files.values())])];
@@ -444,7 +452,7 @@ export class FactCollection {
       }),
       resolveNames(
         [...new Set([...declared, ...inSettings])].filter(
-          (address) => !(address in subjects) && this.#request.fleetPorts?.includes(portOf(address)),
+          (address) => !(address in subjects) && fleetPorts.includes(portOf(address)),
         ),
       ).then((names) => this.#add({ traffic: { ...traffic, resolved: { ...names, ...resolved } } })),
       this.#collectWaiting(

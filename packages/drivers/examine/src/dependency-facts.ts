@@ -7,6 +7,7 @@ import { isFront } from '@reknit/proxy';
 import { shareNetwork } from './calls/service-map.js';
 import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
 import type { ExaminedInstance } from './examined-instance.js';
+import { programsOf } from './program-kind.js';
 import type { Recorder } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
 
@@ -130,6 +131,7 @@ async function describe(
   return {
     ...named,
     addresses,
+    programs: programsOf(running[0]?.view.pids() ?? []),
     ...(instances.some(({ view }) => shareNetwork(view, calls.from)) && { isFoundByName: true }),
     state: serving.length > 0 ? 'up' : isAllHere || calls.failing.includes(named.name) ? failure : 'unknown',
     ...serving.sort((a, b) => a.probeMs - b.probeMs)[0],

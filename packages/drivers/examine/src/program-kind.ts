@@ -18,6 +18,8 @@ const DATABASE_PORTS: readonly number[] = [5432, 3306, 6379, 27017, 11211, 9200,
 export const processNamesOf = (pids: readonly number[]): readonly string[] =>
   pids.slice(0, PROCESSES_MAX).map((pid) => readProcFile(pid, 'comm').trim());
 
+export const programsOf = (pids: readonly number[]): readonly string[] => [...new Set(processNamesOf(pids))];
+
 /** Servers on the JVM are all called `java`, so a port counts too. */
 export function kindOf(names: readonly string[], ports: readonly number[]): ProgramKind | undefined {
   const servers = names.filter((name) => !WRAPPER.test(name));

@@ -495,6 +495,8 @@ export const SIGNS = v.object({
   state: v.picklist(['passing', 'slow', 'failing']),
   ownCause: v.optional(text),
   clues: list(text),
+  serves: v.optional(text),
+  errorProtocol: v.optional(text),
   isWaiting: v.boolean(),
   isPartial: v.optional(v.boolean()),
   troubleMs: v.optional(time),

@@ -6,37 +6,19 @@ import {
   errorBlocksIn,
   finalErrorsIn,
   findRootCause,
-  type LoggedError,
   noticesOf,
   outlookOf,
   ruledOutIn,
   withEarlierFacts,
 } from '../src/diagnose/causes/index.js';
+import { FAILING, logged, NOW } from './support.js';
 
-const NOW = 600_000;
-const FAILING: CauseFacts = {
-  ...{ subject: 'web-1', at: NOW, state: 'failing', since: NOW - 60_000, wellUntil: NOW - 3000, failedAtStart: false },
-  ...{
-    errors: [],
-    disks: [],
-    paths: [],
-    takenPorts: [],
-    peers: [],
-    dependencies: [],
-    setVariables: [],
-    changes: [],
-    history: [],
-  },
-  probe: { outcome: 'bad', detail: '500' },
-};
 const FULL = { mount: '/data', use: 'own', state: 'writable', bytes: { used: 1e9, limit: 1e9 }, isWritten: false } as const;
 const FREE = { ...FULL, bytes: { used: 0, limit: 1e9 } };
 
 const IDLE = { runningShare: 0, runnableShare: 0, isThrottled: false, waits: { lock: 4 } };
 
 const peerAt = (address: string, connections: number) => ({ address, connections, usualConnections: connections, connecting: 0 });
-const logged = (line: string, lastAt = NOW): LoggedError[] =>
-  errorBlocksIn([line]).map((block) => ({ ...block, source: 'log', count: 1, countBefore: 0, firstAt: lastAt, lastAt }));
 const causeOf = (facts: Partial<CauseFacts>) => findRootCause({ ...FAILING, ...facts });
 
 test('an error without other evidence has an unknown cause, and lists what was ruled out', () => {

@@ -151,6 +151,16 @@ test.each([
   expect(cause?.summary.includes('a on a holds 5')).toBe(isNamed);
 });
 
+test.each([
+  ['PostgreSQL', ['a', 'b']],
+  ['Redis', undefined],
+  [undefined, undefined],
+])("PostgreSQL's limit on connections is traced to the only callee if that serves %s: %s", async (serves, chain) => {
+  const full: RootCause = { ...STALE, name: 'database-connections', confidence: 'likely', location: 'dependency' };
+  const a = failing([calls('b')], full, { errorProtocol: 'PostgreSQL' });
+  expect((await trace({ a, b: failing([], undefined, { state: 'passing', serves }) })).chain).toEqual(chain);
+});
+
 test('the advice for an expired certificate names its owner, and not the caller that noticed it', async () => {
   const { cause } = await trace({
     a: failing([calls('b', 'named')], { ...STALE, name: 'certificate-expired', location: 'dependency' }),

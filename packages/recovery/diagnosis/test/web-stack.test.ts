@@ -170,7 +170,7 @@ describe('a wrong password', () => {
     const { cause } = await trace({
       front: { errors: logged(`[error] 7#7: *4 FastCGI sent in stderr: "${message}" ${UPSTREAM}`) },
     });
-    expect(cause?.summary).toBe('in the application behind it: its dependency Redis rejects its credentials');
+    expect(cause?.summary).toBe('in the application behind it: a Redis server rejects its credentials');
     expect(cause?.nextStep).toMatch(/^for app-1: give/);
   });
 });

@@ -84,7 +84,7 @@ export interface Tracing {
   review(): void;
   edgesOf(subject: string): Partial<Traffic> | undefined;
   /** What an examination needs to know of the fleet. */
-  context(subject: string): Pick<ExaminationRequest, 'clockOffsetMs' | 'fleetPorts' | 'deploys'>;
+  context(subject: string): Pick<ExaminationRequest, 'clockOffsetMs' | 'fleetAddresses' | 'deploys'>;
   /** Adds the latest revision to these facts, whichever components it has changed. */
   withLatestDeploy(subject: string, facts: readonly BaseFact[], onset: number): readonly BaseFact[];
   trace(subject: string, examination: Examination, onset: number): Promise<Traced>;

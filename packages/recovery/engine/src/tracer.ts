@@ -100,9 +100,8 @@ export class Tracer implements Tracing {
   }
 
   context(subject: string): ReturnType<Tracing['context']> {
-    const addresses = this.#known?.places.flatMap(({ listens }) => listens) ?? [];
-    const fleetPorts = addresses.map((address) => Number.parseInt(address.slice(address.lastIndexOf(':') + 1), 10));
-    return { clockOffsetMs: this.#options.inquiries?.clockOffsetMs(), fleetPorts, deploys: this.#deploys.of(subject) };
+    const fleetAddresses = this.#known?.places.flatMap(({ listens }) => listens) ?? [];
+    return { clockOffsetMs: this.#options.inquiries?.clockOffsetMs(), fleetAddresses, deploys: this.#deploys.of(subject) };
   }
 
   withLatestDeploy(subject: string, facts: readonly BaseFact[], onset: number): readonly BaseFact[] {

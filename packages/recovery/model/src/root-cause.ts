@@ -120,8 +120,8 @@ export interface ExaminationRequest {
   readonly isAfterRestart?: true | undefined;
   /** The cause of its last incident, which may still hold. */
   readonly earlier?: RootCause | undefined;
-  /** The ports of all supervised instances. A declared name with another port is not worth resolving. */
-  readonly fleetPorts?: readonly number[] | undefined;
+  /** Where the supervised instances listen. A declared name with another port is not worth resolving. */
+  readonly fleetAddresses?: readonly string[] | undefined;
   /** The steps of recent rollouts that were about this subject. */
   readonly deploys?: readonly RecentChange[] | undefined;
   /** Only its changes, and the addresses that it declares, are asked for. */
@@ -173,6 +173,9 @@ export interface Signs {
   readonly ownCause?: OpenSet<'shows' | 'says'> | undefined;
   /** The causes that its new errors suggest. */
   readonly clues: readonly Name[];
+  /** The protocol that it is known to serve, and that of the database in whose words the error of its cause is. */
+  readonly serves?: Name | undefined;
+  readonly errorProtocol?: Name | undefined;
   readonly isWaiting: boolean;
   /** Time ran out, so that nothing was found proves nothing. */
   readonly isPartial?: boolean | undefined;

@@ -136,6 +136,7 @@ export const CAUSES = {
   'term.dependency': 'its dependency {name}',
   'term.dependency-at': 'its dependency at {address}',
   'term.down': 'down',
+  'term.some-server': 'a {protocol} server',
   'term.stopped': 'stopped',
   'term.enter': 'enter',
   'term.excluded-clock': 'a wrong clock',

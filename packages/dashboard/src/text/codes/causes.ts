@@ -378,6 +378,7 @@ export const CAUSES = {
   'term.dependency': '依赖“{name}”',
   'term.dependency-at': '位于 {address} 的依赖',
   'term.down': '不可用',
+  'term.some-server': '某个 {protocol} 服务器',
   'term.stopped': '已停止',
   'term.enter': '进入',
   'term.excluded-clock': '时钟错误',

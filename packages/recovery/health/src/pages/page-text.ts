@@ -28,6 +28,8 @@ export type { PageContent };
 /** These say only that an instance is at fault, and the cause says more. */
 const SAID_BY_CAUSE: ReadonlySet<unknown> = new Set(['component.fails-callers', 'fault.unhealthy', 'finding.caller-fails']);
 
+const UNNAMED: ReadonlySet<unknown> = new Set(['term.some-dependency', 'term.some-server', 'term.dependency-at']);
+
 const timeOf = (at: number): string => `${isoTime(at).slice(11, 19)} UTC`;
 
 export function wordPage(content: PageContent): string {
@@ -179,7 +181,7 @@ function withNamedService(clause: Clause, { chain = [] }: RootCause): Clause {
   const { code, values } = clause;
   const { code: known } = (values?.service ?? {}) as Coded;
   const service = namesIn(chain).at(-1);
-  if (service === undefined || (known !== 'term.some-dependency' && known !== 'term.dependency-at')) return clause;
+  if (service === undefined || !UNNAMED.has(known)) return clause;
   // The chain may end at the caller, whose callee is not supervised.
   if (clause.names.length > 0 && clause.names[0]!.split(' ')[0] === chain.at(-1)?.subject) return clause;
   const renamed = { code, values: { ...values, service } };

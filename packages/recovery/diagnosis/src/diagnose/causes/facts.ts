@@ -204,6 +204,8 @@ export interface DependencyFacts {
   readonly name: string;
   readonly relation: 'declared' | 'called' | 'self';
   readonly addresses: readonly string[];
+  /** The names of its processes on this host. */
+  readonly programs?: readonly string[] | undefined;
   /** It is a container in a network of the subject, where Docker resolves its name. */
   readonly isFoundByName?: boolean | undefined;
   readonly state: 'up' | 'failing' | 'down' | 'unknown';
@@ -339,6 +341,8 @@ export interface CauseFacts {
   readonly about?: 'changes' | undefined;
   /** It is a database whose role Reknit sets. */
   readonly isDatabase?: boolean;
+  /** The names of its processes, or that of its command if none lives. */
+  readonly programs?: readonly string[] | undefined;
   /** It is a reverse proxy, such as nginx. */
   readonly isProxy?: boolean | undefined;
   /** It runs to its end instead of serving. */

@@ -6,6 +6,7 @@ import type { CauseFacts, DatabaseSession, LoggedError } from './facts.js';
 import { CAUSES, type Candidate, findBest, wasTolerated } from './find-root-cause.js';
 import { addressesIn, hostNameIn, portOf, socketsIn } from './log/mentions.js';
 import { isOvertaken, withRelevantErrors } from './log/relevance.js';
+import { isOfDatabase, ownProtocolOf, protocolIn } from './protocols.js';
 import { isAwaited, isWaiting as waits } from './waiting.js';
 
 /** These are found in the program, but often come from what it calls. */
@@ -31,10 +32,13 @@ export function outlookOf(collected: CauseFacts): Outlook {
   const isWaiting = waits({ ...facts, errors }) || errors.some((error) => says(error, /\b504\b/));
   const state = stateOf(facts);
   const troubleAt = state === 'failing' ? facts.wellUntil : best?.error?.firstAt;
+  const protocol = best?.error && protocolIn(best.error);
   const signs: Signs = {
     state,
     ownCause: facts.reported === undefined || facts.reported.location === 'dependency' ? best && ownCauseIn(best) : 'shows',
     clues: CAUSES.flatMap(({ name, clue }) => (clue && errors.some((error) => says(error, clue)) ? name : [])),
+    serves: ownProtocolOf(facts),
+    errorProtocol: isOfDatabase(protocol) ? protocol : undefined,
     isWaiting,
     isPartial: facts.isPartial,
     troubleMs: troubleAt && at - troubleAt,
@@ -52,9 +56,13 @@ export function outlookOf(collected: CauseFacts): Outlook {
   };
   // A database calls no program, whatever its errors or a shared env file name.
   if (facts.isDatabase) return { signs, calls: [], words: [], timeline: facts.timeline };
+  // An error without an address still points at the server that was measured to be at fault.
+  const proven = best?.finding.support === 'confirmed' && best.error !== undefined ? best.finding.blamed : undefined;
+  const withProof = (call: Outlook['calls'][number]): Outlook['calls'][number] =>
+    call.sign === undefined && proven?.kind === 'address' && proven.name === call.address ? { ...call, sign: 'named' } : call;
   const words = errors.flatMap(({ headline }) => headline.split(/[^\w-]+/));
   const away = collected.errors.filter((error) => error.countBefore === 0 && isOvertaken(error, collected)).flatMap(mentionsOf);
-  return { signs, calls: callsOf(facts, errors, isWaiting, away), words, timeline: facts.timeline };
+  return { signs, calls: callsOf(facts, errors, isWaiting, away).map(withProof), words, timeline: facts.timeline };
 }
 
 function stateOf({ state, caller, probe }: CauseFacts): Signs['state'] {

@@ -159,8 +159,15 @@ export const pointsTo = ({ caller: { cause }, lead, callee }: Link): boolean =>
 export const isOnlyCallee = ({ caller: { cause, leads, callsOutside } }: Link): boolean =>
   leads.length === 1 && !callsOutside && cause?.location === 'dependency';
 
-/** These are the answers of a database, so the only one that the caller uses has given them. */
+/** These are the answers of a database. */
 const OF_DATABASE: ReadonlySet<string> = new Set(['writes-refused', 'database-connections', 'database-lock']);
+
+/** The only callee is known to speak the protocol in which the caller was answered. */
+const hasAnswered = (link: Link): boolean =>
+  isOnlyCallee(link) &&
+  OF_DATABASE.has(link.caller.cause?.name ?? '') &&
+  link.callee.signs.serves !== undefined &&
+  link.callee.signs.serves === link.caller.signs.errorProtocol;
 
 /** True if the caller's own cause is about this callee, as with an expired certificate, of which the callee notices nothing. */
 export const isAbout = (link: Link): boolean =>
@@ -169,9 +176,7 @@ export const isAbout = (link: Link): boolean =>
   !link.caller.suspectsOutside &&
   link.callee.absence === undefined &&
   link.lead.isKnown &&
-  (pointsTo(link) ||
-    link.caller.cause.blamed?.name === link.callee.place.component ||
-    (isOnlyCallee(link) && OF_DATABASE.has(link.caller.cause.name)));
+  (pointsTo(link) || link.caller.cause.blamed?.name === link.callee.place.component || hasAnswered(link));
 
 /** True if the caller points to a callee that passes its probes, and that was not examined far enough to show more. */
 export const endsUnseen = (link: Link): boolean =>

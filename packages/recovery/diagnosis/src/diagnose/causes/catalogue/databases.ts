@@ -6,7 +6,7 @@ import type { CauseEvidence } from '@reknit/model';
 import { formatBytes } from '@reknit/model';
 import { blameComponent, calleeOf } from '../callees.js';
 import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, says } from '../cause-entry.js';
-import type { CauseFacts, DatabaseSession, DependencyFacts } from '../facts.js';
+import type { CauseFacts, DatabaseSession, DependencyFacts, LoggedError } from '../facts.js';
 import { isWaiting, stalledServer } from '../waiting.js';
 
 /** Shorter waits for a lock are a database's ordinary work. */
@@ -178,7 +178,7 @@ export const databaseConnections: CauseEntry = {
     if (full !== undefined) return withoutConnections(full, 'confirmed');
     const { words, blamed } = calleeOf(error, facts);
     return {
-      summary: isAboutItself(error.source, blamed)
+      summary: isAboutItself(error, blamed, facts)
         ? say('cause.database-connections.own')
         : say('cause.database-connections.reported', { service: words }),
       support: 'said',
@@ -199,8 +199,9 @@ export const databaseConnections: CauseEntry = {
   },
 };
 
-/** A server that calls nobody gives its probe its own errors. */
-const isAboutItself = (source: string, blamed: Finding['blamed']): boolean => source === 'probe' && blamed === undefined;
+/** A database gives its probe its own errors. The health page of a program passes on those of its database. */
+const isAboutItself = ({ source }: LoggedError, blamed: Finding['blamed'], { probe }: CauseFacts): boolean =>
+  source === 'probe' && blamed === undefined && probe?.path === undefined;
 
 /** Some clients drop the code at the start of a server's error. */
 const refusals = (): readonly (readonly [clue: RegExp, reason: Message, nextStep: Message])[] => [
@@ -228,7 +229,7 @@ export const writesRefused: CauseEntry = {
     const memory = says(error, /OOM|when used memory/) ? dependency?.database?.memory : undefined;
     if (reason === undefined || nextStep === undefined) return undefined;
     return {
-      summary: isAboutItself(error.source, blamed)
+      summary: isAboutItself(error, blamed, facts)
         ? say('cause.writes-refused.own', { reason })
         : say('cause.writes-refused.dependency', { service: words, reason }),
       support: confirmedIf(isNearLimit(memory)),
