@@ -430,6 +430,7 @@ export class FactCollection {
       callees: calleesOf(view, recorder.habits, map).map(componentOf),
       outgoing,
       failing: this.#request.failingDependencies ?? [],
+      waits: isWaiting(this.#facts),
     };
     const mentioned = errors.filter((error) => says(error, /in ?use/i)).flatMap((error) => [...portsIn(error), ...own]);
     const known = {

@@ -7,9 +7,11 @@ import { isFront } from '@reknit/proxy';
 import { shareNetwork } from './calls/service-map.js';
 import { descriptorsOf, ownSockets, type TcpSocket } from './descriptors.js';
 import type { ExaminedInstance } from './examined-instance.js';
+import { postmasterServing, readTitles } from './process-titles.js';
 import { programsOf } from './program-kind.js';
 import type { Recorder } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
+import { showsSessions } from './unmanaged-databases.js';
 
 const DATABASE_MS_MAX: Millis = 1500;
 /** Each failing instance reads the descriptors of the others, so the cost grows with the square of their number. */
@@ -19,7 +21,8 @@ export interface Neighbour {
   readonly view: SubjectView;
   /** This is undefined if it has never run under this agent. */
   readonly recorder: Recorder | undefined;
-  readonly activity: (() => Promise<DatabaseActivity> | undefined) | undefined;
+  /** It returns undefined at once unless this is a database that shows its sessions. */
+  activity(): Promise<DatabaseActivity | undefined> | undefined;
 }
 
 export interface Calls {
@@ -32,6 +35,8 @@ export interface Calls {
   readonly callees: readonly string[];
   readonly outgoing: readonly TcpSocket[];
   readonly failing: readonly string[];
+  /** Its probe or its clients get no answer, or it logs timeouts. */
+  readonly waits: boolean;
 }
 
 /** @param caller the view of the instance that would use them */
@@ -77,13 +82,14 @@ export async function withSiblings(
 const leadingTo = ({ view }: Neighbour, { subjects }: Calls): readonly string[] =>
   Object.keys(subjects).filter((address) => subjects[address] === view.managed.instance.subject);
 
-export function collectDependencies(
+export async function collectDependencies(
   own: ExaminedInstance,
   all: readonly Neighbour[],
   calls: Calls,
   stamp: () => number,
 ): Promise<readonly DependencyFacts[]> {
   const { name: ownName, policy, replication } = own.changes.component;
+  const isDatabase = replication !== undefined || showsSessions(calls.from);
   const isCalled = (each: Neighbour): boolean =>
     calls.callees.includes(each.view.managed.component.name) ||
     leadingTo(each, calls).length > 0 ||
@@ -98,7 +104,7 @@ export function collectDependencies(
   const relations = new Map<string, DependencyFacts['relation']>([
     ...called.map(({ component }) => [component.name, 'called'] as const),
     ...policy.dependsOn.map((name) => [name, 'declared'] as const),
-    ...(replication === undefined ? [] : [[own.instance.subject, 'self'] as const]),
+    ...(isDatabase ? [[own.instance.subject, 'self'] as const] : []),
   ]);
   const facts = [...relations].flatMap(([name, relation]) => {
     const instances = all.filter(({ view: { managed } }) => managed.component.name === name || managed.instance.subject === name);
@@ -106,7 +112,19 @@ export function collectDependencies(
       ? []
       : [describe({ name, relation }, instances, calls, stamp)];
   });
-  return Promise.all(facts);
+  const components = await Promise.all(facts);
+  return [...components, ...(await outsideDatabaseAmong(calls, components))];
+}
+
+/** Finds a PostgreSQL of this machine that is no component, by a session that the program has there. */
+async function outsideDatabaseAmong(calls: Calls, components: readonly DependencyFacts[]): Promise<readonly DependencyFacts[]> {
+  const others = calls.outgoing.filter(({ remote }) => components.every(({ addresses }) => !addresses.includes(remote)));
+  const postmaster = calls.waits && others.length > 0 ? postmasterServing(others.map(({ local }) => local)) : undefined;
+  const database = postmaster === undefined ? undefined : await within(DATABASE_MS_MAX, readTitles(postmaster));
+  const address = others.find(({ localPort }) => database?.sessions.some(({ clientPort }) => clientPort === localPort))?.remote;
+  if (address === undefined) return [];
+  const clientPorts = others.flatMap(({ remote, localPort }) => (remote === address ? localPort : []));
+  return [{ name: 'PostgreSQL', relation: 'outside', addresses: [address], state: 'unknown', errors: [], database, clientPorts }];
 }
 
 async function describe(
@@ -143,10 +161,11 @@ async function describe(
 }
 
 async function askDatabase(
-  { view, recorder, activity: ask }: Neighbour,
+  neighbour: Neighbour,
   stamp: () => number,
 ): Promise<{ readonly activity: DatabaseActivity; readonly errors: readonly string[] } | undefined> {
-  const asking = ask?.();
+  const { view, recorder } = neighbour;
+  const asking = neighbour.activity();
   const activity = asking && (await within(DATABASE_MS_MAX, asking));
   if (activity === undefined) return undefined;
   await recorder?.logs.read(view, stamp, 'sample');

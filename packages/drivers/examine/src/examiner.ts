@@ -53,6 +53,7 @@ import { readOpenFiles } from './open-files.js';
 import { lookAtPolls } from './polls.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
+import { askUnmanaged } from './unmanaged-databases.js';
 
 const YOUNG_EVERY_MS: Millis = 1000;
 /** There may be hundreds of units and containers that nobody has given a detector. */
@@ -289,7 +290,7 @@ export class Examiner {
   /** A cause may quote the log and the statements of a database. */
   #secretsOfDatabases({ dependencies }: CauseFacts): readonly KnownSecret[] {
     const names = dependencies.flatMap(({ name, database }) => (database === undefined ? [] : name));
-    return [...this.databases.keys()].flatMap((subject) => {
+    return [...this.#recorders.keys()].flatMap((subject) => {
       const component = this.#options.bySubject.get(subject)?.component.name;
       if (component === undefined || !(names.includes(component) || names.includes(subject))) return [];
       return this.#recorders.get(subject)?.secretsOf(this.#viewOf(subject)) ?? [];
@@ -297,11 +298,11 @@ export class Examiner {
   }
 
   #neighbours(): readonly Neighbour[] {
-    return [...this.#options.bySubject.keys()].map((name) => ({
-      view: this.#viewOf(name),
-      recorder: this.#recorders.get(name),
-      activity: this.databases.get(name),
-    }));
+    return [...this.#options.bySubject.keys()].map((name) => {
+      const view = this.#viewOf(name);
+      const activity = this.databases.get(name) ?? (() => askUnmanaged(view));
+      return { view, recorder: this.#recorders.get(name), activity };
+    });
   }
 
   /** The traffic of all instances is asked for in one go. */

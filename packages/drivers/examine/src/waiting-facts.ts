@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import {
   type AwaitedServer,
   addressesIn,
+  blockersAmong,
   type CauseFacts,
   databaseConnections,
   type Holder,
@@ -72,10 +73,7 @@ function holdingsIn(facts: CauseFacts, servers: readonly AwaitedServer[], { sock
   const endsAt = (addresses: readonly string[]): readonly TcpSocket[] =>
     sockets.filter(({ remote, state }) => state === 'established' && addresses.includes(remote));
   const locks = facts.dependencies.map(({ name, relation, addresses, database }): Holding => {
-    const { sessions = [] } = database ?? {};
-    const blocking = sessions.filter(
-      ({ id, blockedBy }) => blockedBy.length === 0 && sessions.some((each) => each.blockedBy.includes(id)),
-    );
+    const blocking = blockersAmong(database?.sessions ?? []);
     const ends = endsAt(addresses).filter(({ localPort }) => blocking.some(({ clientPort }) => clientPort === localPort));
     return { holds: 'lock', server: relation === 'self' ? undefined : name, ends };
   });
@@ -84,9 +82,11 @@ function holdingsIn(facts: CauseFacts, servers: readonly AwaitedServer[], { sock
     refusals.length > 0 || facts.dependencies.some((each) => each.relation === 'self' && isNearLimit(each.database?.connections));
   const isCrowded = own.incoming.length >= QUEUE_MIN && (isFull || isWaiting(facts));
   const full = facts.dependencies.filter(({ relation, database }) => relation !== 'self' && isNearLimit(database?.connections));
-  // The sessions of a managed database say more than the list of its clients.
+  // A database that tells its sessions and its limit says more than the list of its clients.
   const unmanaged = [...new Set([...servers.map(({ address }) => address), ...refusals.flatMap(addressesIn)])].filter((address) =>
-    facts.dependencies.every(({ addresses, database }) => database === undefined || !addresses.includes(address)),
+    facts.dependencies.every(
+      ({ addresses, database }) => database === undefined || database.isFromTitles || !addresses.includes(address),
+    ),
   );
   const holds = 'connections';
   return [

@@ -70,14 +70,14 @@ function leadingFacts(facts: readonly BaseFact[]): readonly BaseFact[] {
   return [...new Set(leading.filter((each) => each !== undefined))];
 }
 
+const ABOUT_SESSION: ReadonlySet<unknown> = new Set(['evidence.lock-holder', 'evidence.session', 'evidence.session.at-least']);
+
 /** True if a piece of the cause's evidence is this fact again. */
 export function repeats({ source, code, values, text }: CauseEvidence, fact: BaseFact): boolean {
   if (values?.change !== undefined) return JSON.stringify(values.change) === JSON.stringify(codeAndValues(fact));
   if (fact.kind === 'change') return code === 'evidence.changed' && values?.what === (fact.values?.file ?? 'its declaration');
   if (fact.kind === 'waiting')
-    return (
-      (code !== undefined && code === fact.code) || (code === 'evidence.lock-holder' && values?.session === fact.values?.session)
-    );
+    return (code !== undefined && code === fact.code) || (ABOUT_SESSION.has(code) && values?.session === fact.values?.session);
   const line = `${values?.line ?? text}`;
   if (fact.kind === 'probe') return source === 'probe' && (code === undefined || line.startsWith(`${fact.values?.status}`));
   return (source === 'log' || source === 'system') && templateOf(fact.quote?.[0] ?? '') === templateOf(line);

@@ -7,6 +7,8 @@ export const FACTS = {
   'fact.before-exit': 'before it exited',
   'fact.blocking-session':
     'session {session} of {database} ({client}) holds a lock, and has been {state} for {duration} (blocked sessions: {count})',
+  'fact.blocking-session.likely':
+    'session {session} of {database} ({client}) has the only open transaction, and has been {state} for at least {duration} (blocked sessions: {count})',
   'fact.for-requests': '{quote} for {requests}',
   'fact.logged': '{quote} ({about})',
   'fact.new': '{count} times in {span}, not while it was healthy',

@@ -7,6 +7,8 @@ export const FACTS = {
   'fact.before-exit': '退出之前',
   'fact.blocking-session':
     '{database} 的会话 {session}（{client}）持有锁，处于 {state} 状态已有 {duration}（被阻塞的会话：{count}）',
+  'fact.blocking-session.likely':
+    '{database} 中只有会话 {session}（{client}）有未结束的事务，它处于 {state} 状态至少已有 {duration}（被阻塞的会话：{count}）',
   'fact.for-requests': '{quote}，请求为 {requests}',
   'fact.logged': '{quote}（{about}）',
   'fact.new': '{span} 内 {count} 次，健康时从未出现',

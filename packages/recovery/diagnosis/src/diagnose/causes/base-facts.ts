@@ -8,6 +8,7 @@ import type { CauseFacts, DependencyFacts, LoggedError } from './facts.js';
 import { presentableLine } from './find-root-cause.js';
 import { SERVER_ERROR } from './log/lines.js';
 import { hasCeased, isNews, wasOutlived } from './log/relevance.js';
+import { blockersAmong, isBlocked } from './sessions.js';
 import { waitingIn } from './waiting.js';
 
 type Found = Omit<BaseFact, 'subject'>;
@@ -127,14 +128,17 @@ function waitsIn(facts: CauseFacts): readonly Found[] {
 
 /** Returns the session that others wait for, and that waits for nobody itself. */
 function blockersIn({ name: database, database: activity }: DependencyFacts): readonly (Message & Pick<Found, 'quote'>)[] {
-  const blocked = activity?.sessions.filter(({ blockedBy }) => blockedBy.length > 0) ?? [];
-  const holder = activity?.sessions.find(
-    ({ id, blockedBy }) => blockedBy.length === 0 && blocked.some((each) => each.blockedBy.includes(id)),
-  );
+  const blocked = activity?.sessions.filter(isBlocked) ?? [];
+  const [holder] = blockersAmong(activity?.sessions ?? []);
   if (holder === undefined) return [];
   const { id: session, client, state, stateMs, statement } = holder;
   const values = { database, session, client, state, duration: describeSpan(stateMs), count: blocked.length };
-  return [{ ...say('fact.blocking-session', values), ...(statement !== '' && { quote: [statement] }) }];
+  return [
+    {
+      ...say(activity?.isFromTitles ? 'fact.blocking-session.likely' : 'fact.blocking-session', values),
+      ...(statement !== '' && { quote: [statement] }),
+    },
+  ];
 }
 
 function changesIn({ subject, at, onset = at, timeline, changes: files }: CauseFacts): readonly Found[] {

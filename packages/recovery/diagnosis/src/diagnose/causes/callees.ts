@@ -13,8 +13,12 @@ export interface Callee {
   readonly dependency?: DependencyFacts | undefined;
 }
 
-export const blameComponent = ({ name, relation }: DependencyFacts): Finding['blamed'] =>
-  relation === 'self' ? undefined : { kind: 'component', name };
+export const blameComponent = ({ name, relation, addresses }: DependencyFacts): Finding['blamed'] =>
+  relation === 'self'
+    ? undefined
+    : relation === 'outside'
+      ? { kind: 'address', name: addresses[0]! }
+      : { kind: 'component', name };
 
 export const componentCallee = (dependency: DependencyFacts): Callee => ({
   words: say(dependency.relation === 'called' ? 'term.undeclared-dependency' : 'term.dependency', { name: dependency.name }),
@@ -23,7 +27,7 @@ export const componentCallee = (dependency: DependencyFacts): Callee => ({
 });
 
 export const othersOf = ({ dependencies }: CauseFacts): readonly DependencyFacts[] =>
-  dependencies.filter(({ relation }) => relation !== 'self');
+  dependencies.filter(({ relation }) => relation !== 'self' && relation !== 'outside');
 
 export function calleeAt(address: string, facts: CauseFacts): Callee {
   const dependency = othersOf(facts).find(({ addresses }) => addresses.includes(address));

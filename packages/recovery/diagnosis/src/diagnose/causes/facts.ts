@@ -176,6 +176,8 @@ export interface DatabaseSession {
   readonly state: string;
   readonly stateMs: Millis;
   readonly blockedBy: readonly number[];
+  /** It waits for a lock, even if `blockedBy` does not say whose. */
+  readonly awaitsLock?: boolean | undefined;
   /** The beginning of its last statement, up to the first literal. */
   readonly statement: string;
 }
@@ -188,8 +190,14 @@ export interface SlowCommand {
   readonly totalMs: Millis;
 }
 
-/** What the driver of a database sees of its clients. */
+/** What a database shows of its clients: to its driver, to the login of a probe, or in the titles of its processes. */
 export interface DatabaseActivity {
+  /** It is absent for a managed one. MariaDB counts as MySQL. */
+  readonly server?: 'PostgreSQL' | 'MySQL' | 'Redis' | undefined;
+  /** The holders of locks are then inferred, the times are lower bounds, and the limit on connections is unknown. */
+  readonly isFromTitles?: boolean | undefined;
+  /** A login has found that it takes no writes, because it is a replica or was made read-only. */
+  readonly isReadOnly?: boolean | undefined;
   readonly connections: UsedOfLimit & { readonly setting: string };
   /** This is present if it refuses writes at the limit. */
   readonly memory?: UsedOfLimit | undefined;
@@ -202,7 +210,8 @@ export interface DatabaseActivity {
 /** A component that the subject depends on, or that it calls without saying so. A database is also its own dependency. */
 export interface DependencyFacts {
   readonly name: string;
-  readonly relation: 'declared' | 'called' | 'self';
+  /** `outside` is a database of this machine that is no component. Only its sessions are known. */
+  readonly relation: 'declared' | 'called' | 'self' | 'outside';
   readonly addresses: readonly string[];
   /** The names of its processes on this host. */
   readonly programs?: readonly string[] | undefined;

@@ -51,5 +51,6 @@ export { Rhythms } from './log/rhythms.js';
 export { type NoticeFacts, noticesOf, noticesOfPaths, type ProxyFacts } from './notices.js';
 export { onMachine, outlookOf } from './outlook.js';
 export { ruledOutIn } from './ruled-out.js';
+export { BLOCKED_MS_MIN, blockersAmong, isBlocked, isInTransaction } from './sessions.js';
 export { Trend } from './trend.js';
 export { isWaiting } from './waiting.js';

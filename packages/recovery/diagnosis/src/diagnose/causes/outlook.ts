@@ -7,6 +7,7 @@ import { CAUSES, type Candidate, findBest, wasTolerated } from './find-root-caus
 import { addressesIn, hostNameIn, portOf, socketsIn } from './log/mentions.js';
 import { isOvertaken, withRelevantErrors } from './log/relevance.js';
 import { isOfDatabase, ownProtocolOf, protocolIn } from './protocols.js';
+import { blockersAmong, isBlocked } from './sessions.js';
 import { isAwaited, isWaiting as waits } from './waiting.js';
 
 /** These are found in the program, but often come from what it calls. */
@@ -82,9 +83,7 @@ function sessionsOf({ dependencies }: CauseFacts): Signs['sessions'] {
   if (all === undefined) return undefined;
   const ports = (some: readonly DatabaseSession[]): readonly number[] =>
     some.map(({ clientPort }) => clientPort).filter((port) => port > 0);
-  const blocked = all.filter(({ blockedBy }) => blockedBy.length > 0);
-  const blocking = all.filter((each) => !blocked.includes(each) && blocked.some(({ blockedBy }) => blockedBy.includes(each.id)));
-  return { blocked: ports(blocked), blocking: ports(blocking), all: ports(all) };
+  return { blocked: ports(all.filter(isBlocked)), blocking: ports(blockersAmong(all)), all: ports(all) };
 }
 
 function callsOf(

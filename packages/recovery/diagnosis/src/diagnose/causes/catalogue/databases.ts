@@ -6,22 +6,14 @@ import type { CauseEvidence } from '@reknit/model';
 import { formatBytes } from '@reknit/model';
 import { blameComponent, calleeOf } from '../callees.js';
 import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, says } from '../cause-entry.js';
-import type { CauseFacts, DatabaseSession, DependencyFacts, LoggedError } from '../facts.js';
+import type { CauseFacts, DatabaseActivity, DatabaseSession, DependencyFacts, LoggedError } from '../facts.js';
+import { BLOCKED_MS_MIN, describeSession, headOfQueue, isBlocked, isInTransaction } from '../sessions.js';
 import { isWaiting, stalledServer } from '../waiting.js';
 
-/** Shorter waits for a lock are a database's ordinary work. */
-const BLOCKED_MS_MIN: Millis = 1000;
 /** A client that is at work sends its next statement sooner. */
 const ABANDONED_MS_MIN: Millis = 5000;
 
 const seen = (fact: Said): CauseEvidence => ({ source: 'database', ...fact });
-
-/** Follows the queue to the session that waits for nobody. */
-function headOfQueue(waiter: DatabaseSession, sessions: readonly DatabaseSession[]): DatabaseSession | undefined {
-  const queue = new Set([waiter]);
-  for (const { blockedBy } of queue) for (const each of sessions) if (blockedBy.includes(each.id)) queue.add(each);
-  return [...queue].find(({ blockedBy }) => blockedBy.length === 0);
-}
 
 /** The trouble of a database does not explain why a program waits for another server. */
 function mayWaitFor({ addresses, relation }: DependencyFacts, facts: CauseFacts): boolean {
@@ -29,42 +21,73 @@ function mayWaitFor({ addresses, relation }: DependencyFacts, facts: CauseFacts)
   return isWaiting(facts) && (stalled === undefined || addresses.includes(stalled.address));
 }
 
+interface LockQueue {
+  readonly waiters: readonly DatabaseSession[];
+  /** One of the program's own, if it has any there. */
+  readonly waiter: DatabaseSession;
+  readonly holder: DatabaseSession | undefined;
+}
+
+function queueIn(
+  { sessions, isFromTitles }: DatabaseActivity,
+  isOwn: (session: DatabaseSession) => boolean,
+): LockQueue | undefined {
+  const waiters = sessions.filter(isBlocked);
+  const waiter = waiters.find(isOwn) ?? waiters[0];
+  if (waiter === undefined || (!isOwn(waiter) && sessions.some(isOwn))) return undefined;
+  const holder = headOfQueue(waiter, sessions);
+  if (holder === undefined && !waiter.awaitsLock) return undefined;
+  // An old transaction that is only inferred to be the holder may have nothing to do with a brief wait.
+  const lastedMs = Math.max(waiter.stateMs, isFromTitles ? 0 : (holder?.stateMs ?? 0));
+  return lastedMs < BLOCKED_MS_MIN ? undefined : { waiters, waiter, holder };
+}
+
 function lockIn(dependency: DependencyFacts, facts: CauseFacts): Finding | undefined {
   const { name, database, clientPorts, relation } = dependency;
-  const sessions = database?.sessions ?? [];
   const isOwn = ({ clientPort }: DatabaseSession): boolean => clientPorts.includes(clientPort);
-  const waiters = sessions.filter(({ blockedBy }) => blockedBy.length > 0);
-  const waiter = waiters.find(isOwn) ?? waiters[0];
-  const holder = waiter && headOfQueue(waiter, sessions);
-  if (waiter === undefined || holder === undefined || Math.max(waiter.stateMs, holder.stateMs) < BLOCKED_MS_MIN) return undefined;
-  if (!isOwn(waiter) && sessions.some(isOwn)) return undefined;
+  const queue = database && queueIn(database, isOwn);
+  if (database === undefined || queue === undefined) return undefined;
+  const { waiters, waiter, holder } = queue;
   const waits = mayWaitFor(dependency, facts);
   // A proxy hides whose sessions they are, so there must be a waiter for each of its connections.
   const isAffected = isOwn(waiter) || (waits && clientPorts.length > 0 && waiters.length >= clientPorts.length);
   const unproven = waits ? 'observed' : 'guessed';
   const isConfirmed = isAffected || (relation === 'self' && (facts.state === 'well' || facts.caller === 'waits'));
-  // A session that is at work may be a migration or a backup.
-  const isAbandoned = isConfirmed && holder.state.startsWith('idle in transaction') && holder.stateMs >= ABANDONED_MS_MIN;
+  const whose = holder !== undefined && isOwn(holder) ? 'own' : 'held';
+  const held = `cause.database-lock.${whose}${database.isFromTitles ? '.likely' : ''}` as const;
+  // The one that has waited longest is often a migration, behind which the others queue.
+  const shown = waiters.toSorted((a, b) => b.stateMs - a.stateMs)[0]!;
   return {
-    summary: say(isOwn(holder) ? 'cause.database-lock.own' : 'cause.database-lock.held', { database: name, session: holder.id }),
+    summary: holder ? say(held, { database: name, session: holder.id }) : say('cause.database-lock.awaited', { database: name }),
     support: isConfirmed ? 'confirmed' : unproven,
-    ...(isOwn(holder) ? { location: 'process' } : { blamed: blameComponent(dependency) }),
+    ...(whose === 'own' ? { location: 'process' } : { blamed: blameComponent(dependency) }),
     evidence: [
-      seen(
-        say('evidence.lock-holder', {
-          session: holder.id,
-          client: holder.client,
-          state: holder.state,
-          duration: describeSpan(holder.stateMs),
-          statement: holder.statement,
-        }),
-      ),
-      seen(say('evidence.lock-waiters', { count: waiters.length, session: waiter.id, statement: waiter.statement })),
+      holder ? seen(describeSession(holder, database)) : oldestTransactionIn(database),
+      seen(say('evidence.lock-waiters', { count: waiters.length, session: shown.id, statement: shown.statement })),
     ],
-    nextStep: isAbandoned
-      ? say('fix.database-lock.abandoned', { session: holder.id })
-      : say('fix.database-lock.active', { session: holder.id }),
+    nextStep: stepAgainstLock(database, queue, isConfirmed),
   };
+}
+
+function oldestTransactionIn(database: DatabaseActivity): CauseEvidence | undefined {
+  const open = database.sessions.filter((each) => isInTransaction(each) && !isBlocked(each));
+  const [oldest] = open.toSorted((a, b) => b.stateMs - a.stateMs);
+  return oldest && seen(say('evidence.open-transactions', { count: open.length, oldest: describeSession(oldest, database) }));
+}
+
+/** Only a session that is known to hold the lock is ended. One that is at work may be a migration or a backup. */
+function stepAgainstLock(
+  { server, isFromTitles }: DatabaseActivity,
+  { waiter, holder }: LockQueue,
+  isConfirmed: boolean,
+): Message {
+  const isMysql = server === 'MySQL';
+  if (holder === undefined || isFromTitles)
+    return isMysql ? say('fix.database-lock.active.mysql') : say('fix.database-lock.find', { session: waiter.id });
+  const isAbandoned = isConfirmed && holder.state.startsWith('idle in transaction') && holder.stateMs >= ABANDONED_MS_MIN;
+  if (isAbandoned)
+    return say(isMysql ? 'fix.database-lock.abandoned.mysql' : 'fix.database-lock.abandoned', { session: holder.id });
+  return isMysql ? say('fix.database-lock.active.mysql') : say('fix.database-lock.active', { session: holder.id });
 }
 
 export const databaseLock: CauseEntry = {
@@ -73,7 +96,7 @@ export const databaseLock: CauseEntry = {
   location: 'dependency',
   afterChange: 'load',
   meaning: "The program's queries wait for a lock that another transaction holds.",
-  confirmedBy: "a managed PostgreSQL lists the program's sessions as blocked",
+  confirmedBy: "the database lists the program's sessions as blocked, or PostgreSQL's process titles do",
   clue: /due to lock timeout|lock wait timeout|\b(?:55P03|40P01)\b|could not obtain lock on|error: {1,2}deadlock detected|deadlock found when|BUSY Redis is busy/i,
   fromError(error, facts) {
     const { words, blamed } = calleeOf(error, facts);
@@ -85,13 +108,21 @@ export const databaseLock: CauseEntry = {
   },
   fromState: (facts) => facts.dependencies.flatMap((dependency) => lockIn(dependency, facts) ?? [])[0],
   texts: {
+    'cause.database-lock.awaited': 'queries wait for a lock in {database}',
     'cause.database-lock.deadlock': 'its queries fail on a deadlock in {service}',
     'cause.database-lock.failed': 'its queries fail on a lock in {service}',
     'cause.database-lock.held': 'queries wait for a lock in {database}, which session {session} holds',
+    'cause.database-lock.held.likely': 'queries wait for a lock in {database}, which session {session} probably holds',
+    'cause.database-lock.own.likely': 'queries wait for a lock in {database}, which its own session {session} probably holds',
     'cause.database-lock.own': 'queries wait for a lock in {database}, which its own session {session} holds',
     'fix.database-lock': 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
     'fix.database-lock.abandoned': 'finish that transaction, or roll it back with  select pg_terminate_backend({session})',
     'fix.database-lock.active': 'find out what that session does, with  select * from pg_stat_activity where pid = {session}',
+    'fix.database-lock.abandoned.mysql': 'finish that transaction, or roll it back with  KILL {session}',
+    'fix.database-lock.active.mysql':
+      'look at the sessions with  SHOW FULL PROCESSLIST , and at their transactions in  information_schema.INNODB_TRX',
+    'fix.database-lock.find':
+      'see who blocks it with  select pg_blocking_pids({session}) , and finish the transaction at the head of that queue',
   },
 };
 
@@ -112,7 +143,7 @@ export const slowQuery: CauseEntry = {
   precedence: 350,
   location: 'dependency',
   afterChange: 'load',
-  meaning: 'The program waits for statements that run for long in a managed database, although no lock blocks them.',
+  meaning: 'The program waits for statements that run for long in a database, although no lock blocks them.',
   fromState(facts) {
     const awaited = facts.dependencies.filter((each) => mayWaitFor(each, facts));
     const [command] = awaited.flatMap((each) => slowCommandIn(each) ?? []);
@@ -121,13 +152,13 @@ export const slowQuery: CauseEntry = {
       const { name, database, relation, clientPorts } = dependency;
       const slow = database?.sessions
         .filter(({ clientPort }) => (relation === 'self' ? facts.caller !== undefined : clientPorts.includes(clientPort)))
-        .find(({ state, stateMs, blockedBy }) => state === 'active' && stateMs >= BLOCKED_MS_MIN && blockedBy.length === 0);
-      if (slow === undefined) continue;
+        .find((each) => each.state === 'active' && each.stateMs >= BLOCKED_MS_MIN && !isBlocked(each));
+      if (slow === undefined || database === undefined) continue;
       return {
         summary: say('cause.slow-query', { database: name }),
         support: 'observed',
         blamed: blameComponent(dependency),
-        evidence: [seen(say('evidence.lock-holder', { ...slow, session: slow.id, duration: describeSpan(slow.stateMs) }))],
+        evidence: [seen(describeSession(slow, database))],
       };
     }
     return undefined;
@@ -171,7 +202,7 @@ export const databaseConnections: CauseEntry = {
   location: 'dependency',
   afterChange: 'load',
   meaning: 'A database accepts no more connections.',
-  confirmedBy: 'a managed database counts as many connections as it allows',
+  confirmedBy: 'the database counts as many connections as it allows',
   clue: /too many (?:clients|connections)|connection slots are reserved|(?:code|sqlstate)\W{1,4}53300|max number of clients|max_(?:user_connections|client_conn)/i,
   fromError(error, facts) {
     const full = facts.dependencies.find(isAtLimit);

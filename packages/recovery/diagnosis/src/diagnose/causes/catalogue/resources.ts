@@ -14,8 +14,9 @@ import {
   says,
   system,
 } from '../cause-entry.js';
-import type { CauseFacts } from '../facts.js';
-import { CONNECTION_LIMIT, FULL_POOL, stalledServer } from '../waiting.js';
+import type { CauseFacts, DatabaseSession, DependencyFacts } from '../facts.js';
+import { isInTransaction } from '../sessions.js';
+import { CONNECTION_LIMIT, FULL_POOL, isAwaited, stalledServer } from '../waiting.js';
 import { memoryUserIn } from './host.js';
 
 function growthOf({ history }: CauseFacts, key: 'memoryBytes' | 'descriptors'): CauseEvidence | undefined {
@@ -202,6 +203,29 @@ export const limitReached: CauseEntry = {
   },
 };
 
+/** A pool in use has sent a statement within this time. */
+const IDLE_MS_MIN = 1500;
+
+/** Requests wait although none of the program's connections to this database is at work. */
+function idlePoolAt({ name, database, clientPorts, addresses }: DependencyFacts, facts: CauseFacts): Finding | undefined {
+  const { sessions = [] } = database ?? {};
+  const isIdle = ({ state, stateMs }: DatabaseSession): boolean => state.startsWith('idle') && stateMs > IDLE_MS_MIN;
+  const own = sessions.filter(({ clientPort }) => clientPorts.includes(clientPort));
+  // A proxy hides whose sessions they are, so there must be an idle one for each of its connections.
+  const isHidden = own.length === 0 && facts.waiting?.isUnmeasured !== true && !addresses.some((each) => isAwaited(each, facts));
+  const count = isHidden ? clientPorts.length : own.length;
+  if (count < 2 || (isHidden ? sessions : own).filter(isIdle).length < count) return undefined;
+  const lacksConnection = facts.errors.some((error) => says(error, /connect/i));
+  const hasGrown = facts.peers.some((peer) => addresses.includes(peer.address) && peer.connections > peer.usualConnections);
+  // The pool of a program that hangs for another reason is idle too.
+  const isLeak = lacksConnection || hasGrown || own.some(isInTransaction);
+  return {
+    summary: say(isLeak ? 'cause.pool-exhausted.leak' : 'cause.pool-exhausted.idle', { database: name }),
+    support: lacksConnection ? 'observed' : 'guessed',
+    evidence: [{ source: 'database', ...say('evidence.idle-sessions', { count, database: name }) }],
+  };
+}
+
 export const poolExhausted: CauseEntry = {
   name: 'pool-exhausted',
   precedence: 400,
@@ -225,20 +249,13 @@ export const poolExhausted: CauseEntry = {
     // A request also leaves its session idle while it waits for another server.
     if (stalledServer(facts) !== undefined) return undefined;
     if (!isSeenSilent(facts) && !errors.some((error) => says(error, /timed? ?out|deadline/i))) return undefined;
-    for (const { name, database, clientPorts } of dependencies) {
-      const own = database?.sessions.filter(({ clientPort }) => clientPorts.includes(clientPort)) ?? [];
-      if (own.length < 2 || !own.every(({ state, stateMs }) => state.startsWith('idle') && stateMs > 1500)) continue;
-      return {
-        summary: say('cause.pool-exhausted.leak', { database: name }),
-        support: errors.some((error) => says(error, /connect/i)) ? 'observed' : 'guessed',
-        evidence: [{ source: 'database', ...say('evidence.idle-sessions', { count: own.length, database: name }) }],
-      };
-    }
-    return undefined;
+    return dependencies.flatMap((each) => idlePoolAt(each, facts) ?? [])[0];
   },
   texts: {
     'cause.pool-exhausted': 'its pool of connections or workers is exhausted',
     'cause.pool-exhausted.clients': 'it holds {count} connections and turns new ones away, probably at its limit',
+    'cause.pool-exhausted.idle':
+      'its requests wait inside it, for a leaked pool of connections to {database} or for a lock of its own',
     'cause.pool-exhausted.leak': 'its pool of connections to {database} is exhausted, probably by a leak',
     'cause.pool-exhausted.workers': 'it has reached its connection limit, worker_connections',
     'fix.pool-exhausted.clients': 'find out who holds them with  ss -tnp , or raise its limit on connections',
