@@ -7,7 +7,10 @@ export const CODES_FILE = new URL('../docs/reference/codes.md', import.meta.url)
 
 /** A code goes to the first section that takes it. */
 const SECTIONS = [
-  ['Conditions', /^(host|agent|certificates|proxy|revision|store|member|keyspace|backup|component|database|disk|tls|memory)\./],
+  [
+    'Conditions',
+    /^(host|agent|certificates|proxy|revision|store|member|keyspace|backup|component|database|disk|tls|memory|schedule)\./,
+  ],
   ['Pages and incidents', /^(page|incident)\./],
   ['Root causes and notices', /^(cause|notice)\./],
   ['Next steps', /^fix\./],

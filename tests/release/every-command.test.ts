@@ -16,6 +16,7 @@ const GENERATING = `    user: www-data
     verify: [{ soak: 200ms }]
     recover: { dependsOn: [migrate, db-proxy] }
   migrate: { driver: process, command: "true", cwd: /srv/web/current, oneShot: true, oncePerFleet: true }
+  report: { command: "true", cwd: /srv/web/current, schedule: "@yearly" }
   db: { driver: postgres, user: postgres, data: /srv/db, envFile: db.env, settings: { shared_buffers: 16MB }, replication: { proxy: 6432 }, verify: [{ soak: 200ms }] }
   cache: { driver: redis, user: root, data: /srv/cache, envFile: db.env, replication: { proxy: 6390, sentinel: 26379 }, backup: { to: /mnt/cache }, verify: [{ soak: 200ms }] }
 backup: /mnt/reknit
@@ -52,6 +53,8 @@ const GROUPS: Readonly<Record<string, readonly Typed[]>> = {
     ...['restart web', 'restart migrate', ...FRONTS.map((name) => `restart ${name}`), 'restart db-proxy-2', 'reload web-1'],
     ...['db', ...FRONTS].map((name): Typed => [`scale ${name} 2 --fleet`, /hosts|each host/]),
     ['scale migrate 2 --fleet', /once/],
+    ...['job run report', 'restart report', 'job runs report', 'job runs migrate'],
+    ['job stop report', /no run under way/],
     ...['reload', 'repair', 'recreate'].map((name): Typed => [`${name} db-proxy-1`, /no \w+ of db-proxy-1/]),
   ],
   restraining: ['web', 'db-proxy', 'cache-sentinel-2 --host b'].flatMap((name) =>

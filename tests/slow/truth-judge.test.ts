@@ -418,6 +418,7 @@ describe('rounds', () => {
     // Its agents keep their version. tests/e2e/one-machine.test.ts upgrades one.
     // It damages no copy of a database either. The simulator's mishaps and tests/release/kept-copies.test.ts choose among copies.
     // Its databases have no passwords. tests/e2e/passwords.test.ts sets those of real ones.
+    // It has no scheduled job. The simulator's schedules and tests/e2e/schedules.test.ts have those.
     expect(kinds.filter((kind) => !drawn.includes(kind))).toEqual([
       'choose-copy',
       ...SENT_FOR_DATABASE_BACKUPS,
@@ -427,6 +428,8 @@ describe('rounds', () => {
       'start-successor',
       'change-roster',
       'passwords',
+      'run',
+      'stop-run',
     ]);
   });
 

@@ -22,7 +22,12 @@ export class ChangingFleet extends Workbench {
   readonly ups: Map<string, Running> = new Map();
 
   /** Starts the hosts a, b and c. */
-  static async open({ cluster, db, others }: Partial<Record<'cluster' | 'db' | 'others', object>>): Promise<ChangingFleet> {
+  static async open({
+    cluster,
+    db,
+    others,
+    pages,
+  }: Partial<Record<'cluster' | 'db' | 'others' | 'pages', object>>): Promise<ChangingFleet> {
     const fleet = new ChangingFleet();
     const [port, hosts] = [await freePortBlock(60), ['a', 'b', 'c']];
     fleet.port = port;
@@ -42,6 +47,7 @@ export class ChangingFleet extends Workbench {
       fleet: { hosts: agents, secret: 'secret', remoteCommands: true },
       cluster: { nodes: 'per-host', clientPort: port, ...cluster },
       components: { db: { ...redis, replication: { proxy: port + 50 }, ...db }, ...others },
+      pages,
     };
     for (const host of hosts) fleet.write(`${host}.yaml`, file);
     for (const host of hosts) fleet.boot(host);

@@ -34,6 +34,7 @@ export type Format =
   | 'reknit/placement/'
   | 'reknit/roles/'
   | 'reknit/rollout'
+  | 'reknit/schedules/'
   | 'reknit/turns/';
 
 /** Each list starts with the newest format of the floor. Readers accept the older ones by themselves. */
@@ -62,15 +63,18 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/placement/': [{ level: FLOOR_LEVEL, format: 1 }],
   'reknit/roles/': [{ level: FLOOR_LEVEL, format: 2 }],
   'reknit/rollout': [{ level: FLOOR_LEVEL, format: 1 }],
+  'reknit/schedules/': [{ level: 11, format: 1 }],
   'reknit/turns/': [{ level: FLOOR_LEVEL, format: 1 }],
 };
 
-export type Feature = 'database-tunnels' | 'held-jobs';
+export type Feature = 'schedules' | 'database-tunnels' | 'held-jobs';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
   /** An older agent would run the subscriptions and scheduled jobs of a database that was restored from another. */
   'held-jobs': 11,
+  /** An older agent runs no scheduled job, and does not see that a deploy changes one. */
+  schedules: 11,
   /** An older agent runs no tunnel, and would not recognise the upstream of a replica that streams through one. */
   'database-tunnels': 11,
 };

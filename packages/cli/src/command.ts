@@ -33,7 +33,7 @@ Exit codes:
 /** Every other command counts as one that changes or saves something. */
 const READING: ReadonlySet<string> = new Set([
   ...['status', 'logs', 'why', 'incidents', 'incident', 'history'],
-  ...['check', 'ports', 'dashboard', 'list', 'describe'],
+  ...['check', 'ports', 'dashboard', 'list', 'describe', 'runs'],
 ]);
 
 export class ReknitCommand extends Command {

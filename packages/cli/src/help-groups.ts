@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 
 /** Daily commands come first. */
 const GROUPS: Readonly<Record<string, string>> = {
-  'Daily commands': 'up down status logs restart stop start switchover reload exec run watch dashboard',
+  'Daily commands': 'up down status logs restart stop start switchover reload exec job run watch dashboard',
   Deploying: 'apply scale history rollback config',
   'Incidents and repairs': 'incidents incident why ack approve reject pause resume mode repair recreate copies pages bundle',
   'Managing the cluster': 'host rebalance member protocol keyspace alarm check upgrade',

@@ -17,6 +17,7 @@ import { addDashboard } from './commands/declare-dashboard.js';
 import { addDesiredState } from './commands/declare-desired-state.js';
 import { addHosts } from './commands/declare-hosts.js';
 import { addInstances } from './commands/declare-instances.js';
+import { addJob } from './commands/declare-job.js';
 import { addKeyspace } from './commands/declare-keyspace.js';
 import { addLab } from './commands/declare-lab.js';
 import { addMachines } from './commands/declare-machines.js';
@@ -90,6 +91,7 @@ export function createProgram(onExit: (code: number) => void): ReknitCommand {
   addDesiredState(program);
   addQueries(program);
   addInstances(program);
+  addJob(program);
   addHosts(program);
   addRestart(program);
   addOperations(program);

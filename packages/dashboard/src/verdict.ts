@@ -17,6 +17,7 @@ const NAMES: Readonly<Record<HealthCondition['kind'], Text>> = {
   host: 'Host {name}',
   member: 'Member {name}',
   component: 'Component {name}',
+  schedule: 'The job {name}',
   keyspace: 'Keyspace {name}',
   certificates: 'TLS on {name}',
   agent: 'The agent on {name}',

@@ -12,6 +12,7 @@ import { MACHINE } from './texts/machine.js';
 import { OWNERS } from './texts/owners.js';
 import { REFUSALS } from './texts/refusals.js';
 import { REPAIRS } from './texts/repairs.js';
+import { SCHEDULES } from './texts/schedules.js';
 import { TIMERS } from './texts/timers.js';
 
 export type Texts = typeof CONDITIONS &
@@ -24,6 +25,7 @@ export type Texts = typeof CONDITIONS &
   typeof MACHINE &
   typeof OWNERS &
   typeof TIMERS &
+  typeof SCHEDULES &
   typeof REFUSALS &
   typeof DETAILS &
   typeof ERRORS;
@@ -40,6 +42,7 @@ export const TEXTS: Texts = {
   ...MACHINE,
   ...OWNERS,
   ...TIMERS,
+  ...SCHEDULES,
   ...REFUSALS,
   ...DETAILS,
   ...ERRORS,

@@ -1,7 +1,7 @@
 // Runs a command on the hosts of the fleet that it is about, one after the other, and stops at the first failure.
 
 import { resolve } from 'node:path';
-import { directoryOfFile, findCluster, nearestDirectory, otherHostOfDatabase } from '@reknit/operations/cluster';
+import { directoryOfFile, findCluster, nearestDirectory, otherHostOfDatabase, scheduledJobAt } from '@reknit/operations/cluster';
 import { orElse } from '@reknit/operations/common';
 import { digestOfFile, type Route, reach, readFromEach, routeOf } from '@reknit/operations/fleet';
 import { EXIT } from '../exit-codes.js';
@@ -28,6 +28,8 @@ export async function runOnHosts(typed: Typed): Promise<number | undefined> {
   const host = flags.host ?? (database && (await otherHostOfDatabase(database)));
   const named = flags.data ?? (flags.file && (await directoryOfFile(flags.file)));
   const data = named ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
+  // Any host of a scheduled job speaks for all, but each has its own log.
+  if (host === undefined && target !== undefined && command !== 'logs' && scheduledJobAt(data, target)) return undefined;
   const route = await routeOf(data, { ...flags, host, target });
   if (route === undefined) return undefined;
   // The name of an instance ends with a number, and that of a component never does.

@@ -9,6 +9,7 @@ import {
   instanceIfFound,
   isComponentAt,
   type OrderKind,
+  scheduledJobAt,
   siteOf,
 } from '@reknit/operations/cluster';
 import { formatElapsed, OperationError } from '@reknit/operations/common';
@@ -51,6 +52,8 @@ export function printingOrder(flags: OrderFlags, terminal: Terminal = terminalFo
 export async function order(kind: OrderKind, name: string, flags: OrderFlags): Promise<number> {
   if (flags.forAllFrom !== undefined) return await restart(name, flags);
   const site = siteOf(flags.remote ?? flags.endpoints);
+  const job = kind === 'restart' ? scheduledJobAt(site, name) : undefined;
+  if (job !== undefined) return await (await import('./job.js')).run(job, { ...flags, force: false });
   const target = instanceIfFound(site, name);
   const isComponent = isComponentAt(site, target);
   if (isComponent && flags.force === true)

@@ -41,6 +41,7 @@ import { releaseLines } from '../output/releases.js';
 import { killSwitchSentence, restraintLines } from '../output/restraints.js';
 import { drainedSentences, rolloutSentence } from '../output/rollout.js';
 import type { Paint } from '../output/sanitize.js';
+import { scheduleTable } from '../output/schedules.js';
 import { adviceOf, distinctIncidents, noteOnOtherDirectory, whyUnreachable } from '../output/status-advice.js';
 import { titledTable } from '../output/table.js';
 import { createTerminal, type Terminal } from '../output/terminal.js';
@@ -195,6 +196,7 @@ function show(terminal: Terminal, report: Report): void {
   const tables = [
     members.length === 0 ? [] : table(paint, members, agent),
     instances.length === 0 ? [] : instanceTable(paint, instances, components, agent),
+    scheduleTable(paint, conditions, Date.now()),
     roleTable(paint, conditions),
     callTable(paint, conditions, agent),
   ];

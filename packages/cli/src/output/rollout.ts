@@ -51,6 +51,7 @@ function detailOf(change: Change): string {
   const { kind, component, subjects, causes, instances } = change;
   if (component === undefined && change.awaitedHost !== undefined) return 'once it can take the revision';
   if (causes.join() === 'digest') return 'in place: only its text has changed';
+  if (kind === 'added' && component !== undefined && subjects.length === 0) return 'it runs on its schedule';
   if (kind === 'refreshed') return component === undefined ? 'in place' : `in place: ${causes.join(', ')}`;
   if (instances !== undefined) return `from ${instances.from} to ${instances.to} instances: ${subjects.join(', ')}`;
   return causes.length === 0 ? subjects.join(', ') : `${subjects.join(', ')}: ${causes.join(', ')}`;

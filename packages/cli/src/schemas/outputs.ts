@@ -20,7 +20,7 @@ export const OUTPUTS = {
   'incident-record': titled('An incident', 'Times are wall-clock milliseconds; durations are milliseconds.', INCIDENT),
   condition: titled(
     'A condition',
-    "The state of a host, a component, a member, the store, a sharded keyspace, the backup, a host's certificates, a served certificate, a disk or a component's memory. More kinds may follow.",
+    "The state of a host, a component, a scheduled job, a member, the store, a sharded keyspace, the backup, a host's certificates, a served certificate, a disk or a component's memory. More kinds may follow.",
     CONDITION,
   ),
 };

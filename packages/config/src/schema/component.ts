@@ -15,6 +15,7 @@ import { INSTANCES_MAX, recover } from './recover.js';
 import { replication, replicationOf } from './replication.js';
 import { rollout } from './rollout.js';
 import { duration, flag, oneOf, template, text, whole } from './scalars.js';
+import { checkScheduled, schedule } from './schedule.js';
 import { convert, defined, field, inOrder, map, type Output, omitEmpty, oneOrMany, storedAs, unlessEmpty } from './schema.js';
 import { reload, stop } from './signals.js';
 import * as stored from './stored-form.js';
@@ -98,6 +99,7 @@ const fields = map(
       convert(flag, (isSet) => isSet || undefined),
       'Each version of this job runs once, as a migration should. By default a job runs again on a new host and after `reknit up`.',
     ),
+    schedule: field(schedule, 'Makes it a job that runs at these times: a cron expression, or a map.', { ifEmpty: 'refuse' }),
     start: field(
       map('a map such as { within: 90s }', {
         within: field(
@@ -136,6 +138,7 @@ const fields = map(
     rollout: field(rollout, 'How `reknit apply` and a rolling restart treat its instances.'),
   },
   ({ oneShot, oncePerFleet, instances = 1, restart }, given) => {
+    if (given.has('schedule')) return checkScheduled(given, { instances, restart });
     if (oncePerFleet && !oneShot) given.get('oncePerFleet').fail('applies only to a job: add  oneShot: true');
     if (oncePerFleet && instances > 1) given.get('instances').fail('would repeat a job that runs once for the fleet: expected 1');
     if (oneShot && restart === 'always')
@@ -182,14 +185,32 @@ const gathered = convert(fields, (values, given, scope) => {
   const replication = replicationOf({ name, instances: rest.instances, ports, hosts, replication: declared }, given, scope);
   const hooks: Readonly<Partial<Record<Hook, DeclaredCommand>>> = { ...others, ...defined({ check }) };
   const isOwned = (rest.unit ?? rest.container) === undefined ? undefined : (true as const);
+  // A scheduled job has no instance that is supervised or deployed, and none of the rules of a migration.
+  const isScheduled = rest.schedule !== undefined;
   const policy: Policy = {
     ...recover.policy,
-    ...defined({ soakMs: rest.verify.soakMs, ...start, restart, oneShot, oncePerFleet, state, files, isOwned, mustRun }),
+    ...defined({
+      soakMs: rest.verify.soakMs,
+      ...start,
+      ...(!isScheduled && { restart, oneShot }),
+      oncePerFleet,
+      state,
+      files,
+      isOwned,
+      mustRun,
+    }),
     ...(hosts.length === 0 ? {} : { hosts, whenCutOff }),
   };
   const runs: readonly DeclaredCommand[] = recover.runs;
   return inOrder(
-    { name, ports, ...rest, ...defined({ hooks: unlessEmpty(hooks), runs: unlessEmpty(runs), replication }), policy },
+    {
+      name,
+      ports,
+      ...rest,
+      ...(isScheduled && { instances: 0 }),
+      ...defined({ hooks: unlessEmpty(hooks), runs: unlessEmpty(runs), replication }),
+      policy,
+    },
     ...ALWAYS_STORED,
     ...(['user', 'group', 'envFiles', 'limits', 'hooks', 'reload'] as const),
   );

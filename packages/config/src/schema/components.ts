@@ -1,6 +1,6 @@
 // `components:`, and the rules that hold between components.
 import { resolve } from 'node:path';
-import type { Policy, ReplicationSettings } from '@reknit/model';
+import type { Policy, ReplicationSettings, Schedule } from '@reknit/model';
 import * as v from 'valibot';
 import { frontNamesOf, frontsOf } from '../fronts.js';
 import { slowDigest } from '../slow-digest.js';
@@ -19,6 +19,7 @@ export interface Component extends WithUpstreams {
   readonly ports: readonly number[];
   readonly policy: Policy;
   readonly proxy?: ProgramProxy;
+  readonly schedule?: Schedule;
   readonly replication?: ReplicationSettings;
   readonly cwd: string;
   readonly unit?: string;
@@ -158,6 +159,8 @@ function refuseUnknownDependencies(all: readonly Component[], given: Field): voi
   for (const each of all) {
     for (const [name, place] of dependenciesOf(each, given)) {
       if (name === each.name) place.fail('is the component itself: expected another one');
+      else if (all.some((other) => other.name === name && other.schedule !== undefined))
+        place.fail(`is "${name}", which runs on a schedule, so nothing can wait for it: remove it here`);
       if (!names.includes(name) && !mayBeFront(name))
         place.fail(`is "${name}", which is not a component: ${place.hint(names, name)}`);
     }

@@ -55,7 +55,17 @@ export const mustRun = either({
 });
 
 const OF_THE_OWNER = ['cwd', 'env', 'user', 'group', 'envFile', 'expandEnv', 'limits', 'restart', 'stop', 'log', 'reload'];
-const OF_OWN_PROGRAMS = ['oneShot', 'oncePerFleet', 'whenCutOff', 'proxy', 'upstreams', 'rollout', 'replication', 'backup'];
+const OF_OWN_PROGRAMS = [
+  'oneShot',
+  'oncePerFleet',
+  'schedule',
+  'whenCutOff',
+  'proxy',
+  'upstreams',
+  'rollout',
+  'replication',
+  'backup',
+];
 const ACTIONS_OF_OWN_PROGRAMS = /^(?:stop|fence|relocate|roll-?back)$/i;
 
 /** Returns the component with what the common fields need, and without the fields that it has refused. */

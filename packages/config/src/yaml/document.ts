@@ -92,11 +92,13 @@ function syntaxMistakes(errors: readonly YAMLError[], text: string): YamlMistake
   return mistakes;
 }
 
-/** Returns undefined unless the error is about indentation, a colon or a variable. */
+/** Returns undefined unless the error is about indentation, a colon, a variable or a cron expression. */
 function explainLayout({ code, message, pos: [offset] }: YAMLError, text: string): string | undefined {
   if (code === 'TAB_AS_INDENT') return 'this line is indented with a tab; use spaces';
   if (text[offset - 1] === '$' && text[offset] === '{')
     return 'inside brackets or braces, a value with a variable needs quotes; put the whole value in quotes';
+  if (/\b(?:schedule|cron): +[*@]/.test(text.slice(text.lastIndexOf('\n', offset) + 1, offset + 1)))
+    return 'a cron expression that begins with * or @ needs quotes; put it in quotes';
   if (message.includes('Flow ')) return undefined;
   if (code === 'BAD_INDENT' || (code === 'UNEXPECTED_TOKEN' && /Unexpected (scalar|seq-item-ind|map-value-ind)/.test(message)))
     return 'this line is not indented like the others of its map or list; align it with them';

@@ -11,6 +11,7 @@ import { MACHINE } from './codes/machine.js';
 import { OWNERS } from './codes/owners.js';
 import { REFUSALS } from './codes/refusals.js';
 import { REPAIRS } from './codes/repairs.js';
+import { SCHEDULES } from './codes/schedules.js';
 import { TIMERS } from './codes/timers.js';
 
 export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
@@ -23,6 +24,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...MACHINE,
   ...OWNERS,
   ...TIMERS,
+  ...SCHEDULES,
   ...REFUSALS,
   ...DETAILS,
   ...ERRORS,

@@ -17,6 +17,7 @@ import { t } from '../text/translate.js';
 import { CallGraph } from './call-graph.js';
 import { Database } from './database.js';
 import { Rollout } from './rollout.js';
+import { Schedules } from './schedules.js';
 import { Summary } from './summary.js';
 
 const RECENT_INCIDENTS = 4;
@@ -67,6 +68,7 @@ export function OverviewView(): JSX.Element {
           {overview.hosts.map((host) => (
             <Host key={host.name} host={host} />
           ))}
+          <Schedules />
           {session.isDemo && session.canAct && <Faults />}
         </div>
         <div class="stack">

@@ -35,3 +35,9 @@ export type ProcessOptions = Pick<
 >;
 
 export type ProcessRollout = NonNullable<ComponentFields['rollout']>;
+
+/** A scheduled job declares no instance. This gives it the one in which its runs take place, and leaves other components as they are. */
+export const asRunnable = (component: ProcessComponent): ProcessComponent =>
+  component.schedule === undefined
+    ? component
+    : { ...component, instances: 1, firstInstance: 0, policy: { ...component.policy, oneShot: true } };

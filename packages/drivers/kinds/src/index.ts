@@ -1,5 +1,5 @@
 export { combineDrivers } from './combine.js';
-export { isStartedByAgent, type ProcessComponent, type ProcessOptions, type ProcessRollout } from './component.js';
+export { asRunnable, isStartedByAgent, type ProcessComponent, type ProcessOptions, type ProcessRollout } from './component.js';
 export type { DeclarationRule, Objection, TargetHost } from './declaration-rule.js';
 export {
   ADDRESS_VARIABLE,

@@ -3,8 +3,7 @@
 // An unknown variable is left as it stands, because the reader of reknit.yaml has already refused it.
 import { fillIn, type OutputLog, subjectsOf } from '@reknit/config';
 import type { DetectSpec, DriverTarget, ProbeSpec, VerifySpec } from '@reknit/diagnosis';
-import type { ProcessComponent, ProcessOptions } from '@reknit/kinds';
-import { ADDRESS_VARIABLE } from '@reknit/kinds';
+import { ADDRESS_VARIABLE, asRunnable, type ProcessComponent, type ProcessOptions } from '@reknit/kinds';
 import { withProxyProgram } from '@reknit/proxy';
 import { type Heir, programDigestOf } from './inherited-variables.js';
 
@@ -31,7 +30,8 @@ export interface InstanceSlot {
   readonly port: number | undefined;
 }
 
-export function instantiate(component: ProcessComponent, { instance, port }: InstanceSlot): ProcessInstance {
+export function instantiate(declared: ProcessComponent, { instance, port }: InstanceSlot): ProcessInstance {
+  const component = asRunnable(declared);
   const subject = subjectsOf(component)[instance - 1]!;
   const values = {
     instance: `${instance + (component.firstInstance ?? 1) - 1}`,

@@ -6,9 +6,9 @@ import { messageOf } from '@reknit/base';
 import { Detectors } from '@reknit/diagnosis';
 import type { Inquiries } from '@reknit/diagnosis/causes';
 import type { Engine } from '@reknit/engine';
-import { combineDrivers, type ProcessComponent } from '@reknit/kinds';
+import { asRunnable, combineDrivers, type ProcessComponent } from '@reknit/kinds';
 import { createNodeDriver } from '@reknit/members';
-import type { Driver, FencingWatchdog } from '@reknit/model';
+import { type Driver, type FencingWatchdog, subjectOfRuns } from '@reknit/model';
 import { type ComponentDriver, componentDriverOf, createProcessPlatform, ownerMark, ProcessDriver } from '@reknit/programs';
 import { LOAN_FILE } from '@reknit/programs/containers';
 import { OwnedDriver } from '@reknit/services';
@@ -20,6 +20,7 @@ import { secureNetwork } from './agent-tls.js';
 import type { CommandTarget } from './commands/session.js';
 import type { KnownNames } from './desired/instance-names.js';
 import { leavingSubjects } from './desired/rollout.js';
+import type { FencingWatchdogOptions } from './fencing-watchdog.js';
 import { Gossip, type GossipOptions } from './gossip/gossip.js';
 import type { Owned } from './gossip/gossip-message.js';
 import type { AgentPlatform } from './platform.js';
@@ -27,6 +28,7 @@ import { AS_INQUIRY, inquiriesOver, testify } from './remote/inquiries.js';
 import { addressesIn, type Peers, peerOver } from './remote/run-on-host.js';
 import { type CommandServer, commandServer } from './remote/serve-commands.js';
 import { RosterKeeper } from './roster/roster-keeper.js';
+import { hidingRuns } from './schedules.js';
 
 export interface AgentDriver extends Peers {
   readonly driver: Driver;
@@ -49,6 +51,8 @@ export interface AgentDriver extends Peers {
   changeHosts(): void;
   /** Ends the singletons if this agent is unable to. */
   readonly fencingWatchdog: FencingWatchdog;
+  /** Likewise for the run of one scheduled job. */
+  readonly watchdogOf: (job: string) => FencingWatchdog;
   /** Calls `exit` once no other host waits for the outcome of its `down`. */
   readonly afterDown: CommandServer['afterDown'];
   /** Stops watching the components. They keep running. */
@@ -99,21 +103,22 @@ export async function createAgentDriver(
   const directory = componentsDirectory(dataDir);
   const drivers: Driver[] = [...nodeDrivers];
   let opened: ComponentDrivers | undefined;
-  const fencingWatchdog = createFencingWatchdog({
+  const fenced: FencingWatchdogOptions = {
     runtime,
     directory,
     markOf: (subject) => ownerMark(subject, directory),
     leaderOf: (subject) => opened?.programs.leaderOf(subject),
     containersOf: (subject) => opened?.programs.containers?.fenced(subject) ?? [],
-  });
+  };
+  const fencingWatchdog = createFencingWatchdog(fenced);
   // The drivers are created with the first component, so that no timer runs without one.
   const open = (): ComponentDrivers => {
     if (opened !== undefined) return opened;
     const detectors = new Detectors({ runtime, instruments });
-    const options = { runtime, components, surplus, directory, instruments, detectors };
+    const options = { runtime, components: components.map(asRunnable), surplus, directory, instruments, detectors };
     const programs = new ProcessDriver({ ...options, platform: processes ?? createProcessPlatform(runtime.processes, inherit) });
     const owned = new OwnedDriver(programs.instances);
-    opened = { detectors, programs, owned, both: componentDriverOf(programs, owned) };
+    opened = { detectors, programs, owned, both: hidingRuns(componentDriverOf(programs, owned)) };
     drivers.push(opened.both);
     programs.containers?.listen({
       onChange: () => fencingWatchdog.refresh?.(),
@@ -178,6 +183,7 @@ export async function createAgentDriver(
     inquirerOf: (name) => peerOver({ ...runtime, network, secret, ...AS_INQUIRY }, addressOf(name)),
     afterDown: commands.afterDown,
     fencingWatchdog,
+    watchdogOf: (job) => createFencingWatchdog({ ...fenced, name: `${subjectOfRuns(job)}.leash` }),
     end: async () => {
       gossip?.stop();
       opened?.both.end();

@@ -6,13 +6,13 @@ import { subjectsOf } from '@reknit/config';
 import { createAgentCore, ENGINE_DEFAULTS, type Engine } from '@reknit/engine';
 import type { DeclarationReport } from '@reknit/health';
 import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/members';
-import { Journal, NO_STORE } from '@reknit/model';
+import { Journal, NO_STORE, RunBook, subjectOfRuns } from '@reknit/model';
 import type { ComponentDriver } from '@reknit/programs';
 import { componentsInEffect } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
 import { AgentError } from './agent-error.js';
-import { componentsDirectory, controlAddress, journalDirectory, writeAgentFile } from './agent-files.js';
+import { componentsDirectory, controlAddress, journalDirectory, runsDirectory, writeAgentFile } from './agent-files.js';
 import { clientFiles } from './agent-tls.js';
 import { BackupDuty } from './backup/duty.js';
 import { AgentChannels } from './channels/agent-channels.js';
@@ -44,6 +44,7 @@ import { Passwords } from './passwords/passwords.js';
 import type { AgentPlatform } from './platform.js';
 import { openReplication } from './replication.js';
 import { ownRemoval } from './roster/roster-keeper.js';
+import { scheduledAmong, schedulesDirectory, whyNotScheduled } from './schedules.js';
 import { stopHost } from './stop-host.js';
 import { markStopping, pendingStop } from './stop-mark.js';
 import { upstreamsOptionsOf } from './upstreams.js';
@@ -64,6 +65,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   const { clock, log } = runtime;
   const observer = config.observer ?? `agent of ${hostName}`;
   const journal = Journal.open(runtime, journalDirectory(config.dataDir));
+  const runs = new RunBook(runtime.disk, runsDirectory(config.dataDir));
   const events = new EventLog();
   // Gossip starts before the engine, and the engine before the backup.
   const running: { engine?: Engine; backup?: BackupDuty; dispatch?: Dispatch } = {};
@@ -110,6 +112,11 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     hostName,
     pages: channels.list,
     upstreams: upstreamsOptionsOf(config, platform, () => components),
+    schedules: {
+      ...{ directory: schedulesDirectory(config.dataDir), book: runs, driver: processDriver, watchdogOf: drivers.watchdogOf },
+      clocks: () => gossip?.clocks ?? [],
+      onRemoved: (job) => processDriver().forget([subjectOfRuns(job)]),
+    },
     moves: moveOptionsOf(config, specification, processDriver),
     replication: { ...replication, isSingleMachine: config.gossip === undefined },
     health: {
@@ -135,7 +142,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         await dashboard?.giveWayTo([...present.components, ...next.components]);
         const machine = { driver: processDriver(), processes: platform.processes, subjects: engine.status().subjects };
         const obstacle = await findObstacle(next, preview, { present, ...machine });
-        return obstacle ?? (await ownPasswords.findObstacle(next.components, preview));
+        const ofLevel = gossip && (await whyNotScheduled(engine, next.components));
+        return obstacle ?? ofLevel ?? (await ownPasswords.findObstacle(next.components, preview));
       },
       servesOn: (host, subject): Promise<boolean> | undefined => fleetRollouts?.servesOn(host, subject),
       onDeclared: (declaration: Declaration) => {
@@ -143,6 +151,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
         platform.guards?.declare(components);
         channels.declare(declaration.pages);
         routes?.declare(components);
+        engine.schedules?.declare(scheduledAmong(components));
       },
     },
     versionOfJob: (name) => versionOfJob(name, components, specification.record),
@@ -163,7 +172,10 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
-  await core.start({ afterGroupStop, stoppingFor: stopRequest?.by ?? ownRemoval(config)?.by });
+  const stoppingFor = stopRequest?.by ?? ownRemoval(config)?.by;
+  await core.start({ afterGroupStop, stoppingFor });
+  engine.schedules?.declare(scheduledAmong(components));
+  if (stoppingFor !== undefined) void engine.schedules?.shutDown(stoppingFor);
   fallBacks.start(rollouts);
   machine?.start();
   routes?.declare(components);
@@ -208,6 +220,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     runtime,
     rollouts,
     specification,
+    runs,
     found: () => watched.components,
     fleetRollouts,
     roster: drivers.roster,

@@ -34,6 +34,7 @@ export {
   killSwitchPath,
   readAgentFile,
   readSecret,
+  runsDirectory,
 } from './agent-files.js';
 export { openClusterTls } from './agent-tls.js';
 export type { BackupReport } from './backup/duty.js';
@@ -88,6 +89,7 @@ export {
 export { type Roster, type RosterHost, removalOf } from './roster/roster.js';
 export { ownRemoval, rosterIn } from './roster/roster-keeper.js';
 export { runAgent } from './run-agent.js';
+export { schedulesDirectory } from './schedules.js';
 export { isStopping, markStopping, type StopRequest, unmarkStopping } from './stop-mark.js';
 export {
   isSuccessionForUpgrade,

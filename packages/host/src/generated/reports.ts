@@ -26,6 +26,39 @@ export const COMPLAINT = v.object({
   isInDoubt: v.optional(v.boolean()),
 });
 
+export const SCHEDULED_RUN = v.object({
+  id: text,
+  host: text,
+  trigger: v.picklist(['schedule', 'repeat', 'manual']),
+  dueAt: v.optional(time),
+  by: v.optional(v.string()),
+  startedAt: time,
+});
+
+export const ENDED_RUN = v.object({
+  ...SCHEDULED_RUN.entries,
+  endedAt: time,
+  outcome: v.picklist(['succeeded', 'failed', 'timed-out', 'stopped', 'unknown', 'missed']),
+  problem: v.optional(v.object({ text: v.string(), ...CODED })),
+});
+
+export const SCHEDULE_REPORT = v.object({
+  component: text,
+  cron: text,
+  timeZone: text,
+  isOwnRecord: v.optional(v.boolean()),
+  sequence: time,
+  isUnconfirmed: v.optional(v.boolean()),
+  hasWrongClock: v.optional(v.boolean()),
+  nextAt: v.optional(time),
+  running: v.optional(SCHEDULED_RUN),
+  last: v.optional(ENDED_RUN),
+  succeededAt: v.optional(time),
+  problem: v.optional(v.object({ text: v.string(), ...CODED })),
+  heldBy: v.optional(v.object({ text: v.string(), ...CODED })),
+  maintenanceMs: v.optional(time),
+});
+
 export const FALL_BACK_REPORT = v.object({
   component: text,
   fields: list(text),
@@ -456,6 +489,7 @@ export const ALARM = v.object({
 export const HOST_REPORT = schemaOf<HostReport>()({
   changes: v.optional(list(CHANGE_REPORT)),
   complaints: v.optional(list(COMPLAINT)),
+  schedules: v.optional(list(SCHEDULE_REPORT)),
   fallBacks: v.optional(list(FALL_BACK_REPORT)),
   agent: v.optional(AGENT_REPORT),
   declaration: v.optional(DECLARATION_REPORT),

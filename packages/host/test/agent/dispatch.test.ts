@@ -205,6 +205,7 @@ test('pages change something only through an action, viewers nothing, and peers 
     ...['restore-database', 'restore-database-from', 'log-lines', 'act', 'operation', 'plan-stop', 'stop-component', 'roster'],
     'obstacles',
     ...['passwords', 'differing-passwords', 'declared-passwords', 'set-passwords'],
+    ...['run', 'stop-run', 'runs'],
     ...['stop-all', 'subscribe'],
   ]);
 });

@@ -12,7 +12,16 @@ export { warningsOfAgent } from './agent/agent-warnings.js';
 export { logInToDashboard } from './agent/dashboard-login.js';
 export { componentsCalled, warnOfLacks } from './agent/owned-components.js';
 export { queryAgent, silentAgentSentence } from './agent/query-agent.js';
-export { declaredAt, instanceIfFound, isComponentAt, type RemoteHost, refreshed, type Site, siteOf } from './agent/site.js';
+export {
+  declaredAt,
+  instanceIfFound,
+  isComponentAt,
+  type RemoteHost,
+  refreshed,
+  type Site,
+  scheduledJobAt,
+  siteOf,
+} from './agent/site.js';
 export { type TaskLine, task } from './agent/task.js';
 export { type PagesOutcome, sendTestPages } from './agent/test-pages.js';
 export { notesOnPages } from './checks/check-pages.js';

@@ -16,6 +16,7 @@ import { failureOfChange } from '../cluster/deploy/rollout-client.js';
 import { deploymentIn } from '../cluster/deployment/deployment.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet/fleet-commands.js';
+import { runJob } from '../cluster/orders/jobs.js';
 import { approvePlan, followOrder, giveOrder, type OrderResult } from '../cluster/orders/orders.js';
 import { OperationError } from '../common/operation-error.js';
 import { causeFault, FAULTS } from './demo-faults.js';
@@ -85,6 +86,14 @@ export const ACTIONS = {
       // This refuses a restart that would lose something of a database.
       await databaseWarnings(actor.cluster.dataDir, [target], { kind: 'restart' }).catch(advising(`reknit restart ${target}`));
       return outcomeOfOrder('restart', await giveOrder('restart', target, orderOptions('restart', actor)));
+    },
+  }),
+  /** Starts a run of a scheduled job. Its condition tells how that ends. */
+  'run-job': action({
+    input: v.object({ job: NAME }),
+    async run({ job }, { cluster, by }) {
+      const { host } = await runJob(cluster, job, { by, force: false, waits: false });
+      return { message: `a run of ${job} has started on ${host}` };
     },
   }),
   pause: action({

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseFile, valuesOf, withFields, withTransplant } from '@reknit/config/read';
 import { REKNIT_SCHEMA, type ReknitFile } from '@reknit/host/components';
-import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
+import { asRunnable, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { componentsOn, hostIn } from '../cluster/layout/fleet-host.js';
@@ -65,11 +65,13 @@ function namesWithFiles({ components }: ReknitFile, withoutFiles: readonly strin
   const mayKeepFiles = (each: ProcessComponent): boolean =>
     each.policy.files === undefined ? isProgram(each) && !withoutFiles.includes(each.name) : each.policy.files === 'local';
   const keeping = components.filter(mayKeepFiles);
+  // Nothing is known of the files of a scheduled job, and only this machine knows which of its due times have had their run.
+  const scheduled = components.filter(({ schedule }) => schedule !== undefined);
   const jobs = components.filter(
     ({ name, policy }) =>
       policy.oneShot && policy.files === undefined && keeping.some((each) => each.policy.dependsOn.includes(name)),
   );
-  return new Set([...keeping, ...jobs].map(({ name }) => name));
+  return new Set([...keeping, ...jobs, ...scheduled].map(({ name }) => name));
 }
 
 /**
@@ -127,7 +129,7 @@ export function withOriginFirst({ host, file }: ReadOrigin, grown: ReknitFile, t
 /** A rollout starts one instance after the other, so clients would wait for the sum of all soaks. The last `soak` of a list counts. */
 export function withoutSoaks(grown: ReknitFile, text: string): string {
   const { components } = Object(valuesOf(text));
-  const soaked = grown.components.filter((each) => each.policy.oneShot !== true && isStartedByAgent(each));
+  const soaked = grown.components.filter((each) => asRunnable(each).policy.oneShot !== true && isStartedByAgent(each));
   const verifyOf = (name: string): unknown => [components[name].verify ?? [], { soak: '0s' }].flat();
   return withFields(text, Object.fromEntries(soaked.map(({ name }) => [name, { verify: verifyOf(name) }])));
 }

@@ -3,6 +3,7 @@
 import { posix } from 'node:path';
 import { parseJson, shellWord } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
+import { schedulesDirectory } from '@reknit/host/agent';
 import { decodeYaml } from '@reknit/host/components';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { KeptFiles } from '@reknit/model';
@@ -21,6 +22,8 @@ const retired = (path: string): string => `${path}.before-growing`;
 const NODE = `${HOMES.current}/node/bin/node`;
 
 /** The agent keeps the `RoleMemory` of a database's instance in this file. */
+export const scheduleFileIn = (dataDir: string, job: string): string => posix.join(schedulesDirectory(dataDir), `${job}.json`);
+
 export const roleFileIn = (dataDir: string, component: string, peer: string): string =>
   posix.join(dataDir, 'components', `${component}.${peer}.role.json`);
 
@@ -120,6 +123,18 @@ export class SingleMachine {
   async accept({ name, replication }: ProcessComponent, dataset: string): Promise<void> {
     const file = roleFileIn(this.dataDir, name, replication!.peers[0]!.name);
     await this.#host.shell.run(`write ${file}`, this.#asOwner([NODE, '-e', NOTE_GIVEN_BACK, file, dataset]));
+  }
+
+  /** Returns its record of the due times that have had their run, if it has one. */
+  async readSchedule(job: string): Promise<string | undefined> {
+    const { code, output } = await this.#host.shell.attempt(this.#asOwner(['cat', scheduleFileIn(this.dataDir, job)]));
+    return code === 0 ? output : undefined;
+  }
+
+  /** Lets the job count its due times from the next start. @throws OperationError */
+  async forgetSchedule(job: string): Promise<void> {
+    const file = scheduleFileIn(this.dataDir, job);
+    await this.#host.shell.run(`remove ${file}`, this.#asOwner(['rm', '-f', file]));
   }
 
   /** Gives the file its name back. @throws OperationError */

@@ -1,11 +1,13 @@
 // The part of `reknit grow` that runs on the growing machine: all that lies between the stop of its own deployment and the moment at which
 // one side serves again. It outlives the operator's connection, and the fleet's unit continues it after a kill or a reboot. Its caller holds
 // `LOCKS.takeover`, so only one run writes the record.
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { parseJson } from '@reknit/base';
+import { runsDirectory } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
-import { replaceNodeFile } from '@reknit/runtime/node';
+import { RunBook } from '@reknit/model';
+import { createNodeDisk, replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { applyReadFile, type ChangeOptions, type ChangeResult, readDeployedFile } from '../cluster/deploy/apply.js';
 import { failureOfChange } from '../cluster/deploy/rollout-client.js';
@@ -29,7 +31,7 @@ import { withoutComponents } from './fleet.js';
 import { FleetWatch } from './fleet-watch.js';
 import { localShell } from './local-shell.js';
 import { type FleetView, nextStep, type Step } from './next-step.js';
-import { roleFileIn, SingleMachine } from './single-machine.js';
+import { roleFileIn, SingleMachine, scheduleFileIn } from './single-machine.js';
 
 /** Replaces the record, or removes it, if that still has the stage which the operator's command has seen. */
 const ORDER = v.object({ from: v.optional(GROWTH_RECORD.entries.stage), record: v.optional(GROWTH_RECORD) });
@@ -182,12 +184,27 @@ class Takeover {
     const { origin } = this.#single;
     const text = withoutSoaks(this.#grown, withOriginFirst(origin, this.#grown, withoutReplicas(origin, this.#record.text)));
     try {
+      await this.#carrySchedules();
       const result = await this.#apply(withDeclarationOf(text, this.#installedText));
       this.#failure = failureOfChange({ kind: 'apply' }, { ...result, behind: [] });
     } catch (error) {
       if (this.#record.stage !== 'taking-over') return;
       if (++this.#attempts >= ATTEMPTS_MAX) this.#failure = reasonOf(error);
       else await this.#wait(`trying again, because ${reasonOf(error)}`, RETRY_AFTER_MS);
+    }
+  }
+
+  get #scheduledJobs(): readonly string[] {
+    return this.#single.origin.file.components.flatMap(({ name, schedule }) => (schedule === undefined ? [] : name));
+  }
+
+  /** The fleet then makes up a run that is due during the takeover, and repeats none. */
+  async #carrySchedules(): Promise<void> {
+    for (const job of this.#scheduledJobs) {
+      const [file, text] = [scheduleFileIn(this.#dataDir, job), await this.#single.readSchedule(job)];
+      if (text === undefined || existsSync(file)) continue;
+      mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+      replaceNodeFile(file, text);
     }
   }
 
@@ -225,6 +242,9 @@ class Takeover {
       // A takeover may fail before the fleet has adopted the data.
       if (typeof dataset === 'string') await this.#single.accept(database, dataset);
     }
+    // The machine would make up the runs that the fleet has made meanwhile.
+    const book = new RunBook(createNodeDisk(), runsDirectory(this.#dataDir));
+    for (const job of this.#scheduledJobs) if (book.list(job).length > 0) await this.#single.forgetSchedule(job);
     await this.#single.reinstate();
     this.#single = await openMachine(this.#record);
   }

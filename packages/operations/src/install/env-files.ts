@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
 import type { ReknitFile } from '@reknit/host/components';
-import type { ProcessComponent } from '@reknit/kinds';
+import { asRunnable, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { componentsOn, hostIn } from '../cluster/layout/fleet-host.js';
 import type { RemoteHost } from './remote-host.js';
@@ -27,7 +27,7 @@ export interface OwnedFile extends Entry {
 /** A hook that runs before the start may be what writes the env files. */
 const envFilesOf = (component: ProcessComponent): readonly string[] =>
   component.hooks?.['before-start'] === undefined
-    ? subjectsOf(component).flatMap(
+    ? subjectsOf(asRunnable(component)).flatMap(
         (_, at) => instantiate(component, { instance: at + 1, port: component.ports[at] }).envFiles ?? [],
       )
     : [];

@@ -4,6 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { subjectsOf } from '@reknit/config';
 import { timeOfLine } from '@reknit/examine';
 import { agentLogPath, componentsDirectory } from '@reknit/host/agent';
+import { asRunnable } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { subjectsNamed } from '../cluster/agent/agent-request.js';
 import { readConfigWithFound } from '../cluster/layout/agent-config.js';
@@ -57,7 +58,7 @@ export function logSources(dataDir: string, name: string | undefined): readonly 
 
 function declaredSources(dataDir: string): readonly (LogSource & { readonly component: string })[] {
   const { nodes = [], components = [] } = readConfigWithFound(dataDir) ?? {};
-  const ofInstances = components.flatMap((component) =>
+  const ofInstances = components.map(asRunnable).flatMap((component) =>
     subjectsOf(component).map((subject, at) => {
       const { file } = instantiate(component, { instance: at + 1, port: component.ports[at] }).log;
       return { subject, component: component.name, path: file ?? join(componentsDirectory(dataDir), `${subject}.log`) };

@@ -14,11 +14,13 @@ import {
   noteOlderCommand,
   readAgentFile,
   readVersion,
+  runsDirectory,
   successionEnvironment,
   versionOf,
 } from '@reknit/host/agent';
+import { RunBook } from '@reknit/model';
 import type { ProcessIdentity, SpawnOptions } from '@reknit/runtime';
-import { createNodeProcesses } from '@reknit/runtime/node';
+import { createNodeDisk, createNodeProcesses } from '@reknit/runtime/node';
 import { SMALL_HEAP } from '@reknit/runtime/save-memory';
 import { findAgent, isAgentRunning } from '../cluster/agent/agent-launcher.js';
 import type { AgentProcess } from '../cluster/agent/agent-process.js';
@@ -99,10 +101,21 @@ export function requireReplaceable(dataDir: string, agent: AgentProcess): void {
 export function requireQuiet(dataDir: string, { declaration, subjects }: AgentStatus): void {
   if (isUnderWay(declaration.rollout))
     throw new OperationError('nothing was changed, because a rollout is under way', 'wait for it; see  reknit status');
-  const jobs = readAgentConfig(dataDir)?.components?.filter(({ policy }) => policy.oneShot === true) ?? [];
-  const running = subjects.find(({ subject, process }) => process !== undefined && jobs.flatMap(subjectsOf).includes(subject));
+  const { components = [] } = readAgentConfig(dataDir) ?? {};
+  const jobs = components.filter(({ policy }) => policy.oneShot === true);
+  const book = new RunBook(createNodeDisk(), runsDirectory(dataDir));
+  const running =
+    subjects.find(({ subject, process }) => process !== undefined && jobs.flatMap(subjectsOf).includes(subject))?.subject ??
+    components.find(
+      ({ name, schedule }) =>
+        schedule &&
+        book
+          .list(name)
+          .slice(0, 1)
+          .some(({ outcome }) => !outcome),
+    )?.name;
   if (running !== undefined)
-    throw new OperationError(`nothing was changed, because the job ${running.subject} is running`, 'wait until it has finished');
+    throw new OperationError(`nothing was changed, because the job ${running} is running`, 'wait until it has finished');
 }
 
 /** Resolves once the new agent answers. @throws OperationError */

@@ -19,6 +19,7 @@ import { deriveConditions } from '@reknit/health';
 import type { StopOutcome } from '@reknit/model';
 import { type Incident, isFinal, NO_STORE, onWallClock, RequestRefused, shiftedFacts } from '@reknit/model';
 import type { Pause } from '@reknit/repair';
+import type { Scheduler } from '@reknit/rollout';
 import { type Timer, untilMultiple } from '@reknit/runtime';
 import { Complaints } from './complaints.js';
 import { conditionIdOf } from './condition-id.js';
@@ -37,6 +38,7 @@ import type { Copies, CopyOrder } from './roles/copy-order.js';
 import type { ReadableReplica } from './roles/readable-replica.js';
 import { type Primary, Replication } from './roles/replication.js';
 import type { Switchover } from './roles/switchover-order.js';
+import { createScheduler } from './schedules.js';
 import { Shutdown, type StartConditions } from './shutdown.js';
 import { statusAfterDefect, subjectStatus } from './status.js';
 import { type Answering, processOf, type RepairOrder } from './supervisor/contract.js';
@@ -54,6 +56,8 @@ export class Engine {
   /** This is undefined outside a fleet. */
   readonly moves: MoveRequests | undefined;
   readonly stopGuard: StopGuard;
+  /** This is undefined without `options.schedules`. Give it its jobs once the engine has started. */
+  readonly schedules: Scheduler | undefined;
   readonly #host: HostContext;
   readonly #reporter: Reporter;
   readonly #executor: Executor;
@@ -97,9 +101,9 @@ export class Engine {
       evidence: () => this.evidence(),
       otherNeeds: () => [...(this.#replication?.needs() ?? []), ...(this.#placement?.dispatcher.needs() ?? [])],
     });
-    this.#health =
-      options.health &&
-      new HealthWatch({ ...options.health, host, name, executor, reporter, pages: this.#pages, rollout: options.rollout });
+    this.schedules = createScheduler(host, name, options, () => this.evidence());
+    const watched = { pages: this.#pages, rollout: options.rollout, schedules: this.schedules };
+    this.#health = options.health && new HealthWatch({ ...options.health, ...watched, host, name, executor, reporter });
     this.#tracer = new Tracer({
       host,
       name,
@@ -161,6 +165,7 @@ export class Engine {
    * or cannot be told.
    */
   stop(): Promise<void> {
+    this.schedules?.end();
     this.#replication?.end();
     this.#health?.end();
     this.#shutdown.noteUnannouncedExits();
@@ -412,7 +417,7 @@ export class Engine {
   async shareRestraints(): Promise<void> {
     // The pages of the other hosts go by this host's last report, and not by the store.
     this.#health?.announce();
-    await this.#placement?.places.shareRestraints();
+    await Promise.all([this.#placement?.places.shareRestraints(), this.schedules?.refresh()]);
   }
 
   /** Returns undefined if there is no such subject. */
@@ -458,6 +463,8 @@ export class Engine {
 
   /** Stops every subject, dependants first; they start again when an agent does. */
   async stopAll(by: string): Promise<ReadonlyMap<string, StopOutcome>> {
+    // A run may need all that follows, and its outcome needs the store.
+    if (this.schedules !== undefined) await this.schedules.shutDown(by);
     // A failed start ends with this stop, and its page must not wait for the next start.
     if (!this.#host.hasEnded) this.#pages.review(this.evidence(), 'alone');
     this.#health?.noteStopOfAll();

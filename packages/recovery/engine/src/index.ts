@@ -8,6 +8,7 @@ export { type Copies, type CopyState, hasKeptCopy } from './roles/copy-order.js'
 export type { ReplicationOptions } from './roles/options.js';
 export type { ReadableReplica } from './roles/readable-replica.js';
 export type { Switchover } from './roles/switchover-order.js';
+export { isClockWrong, isPagedAmong } from './schedules.js';
 export { ENGINE_DEFAULTS, type EngineSettings } from './settings.js';
 export type { StartConditions } from './shutdown.js';
 export { type Stoppable, stopDependantsFirst } from './stop-order.js';

@@ -6,6 +6,7 @@ import type { Rollout, VersionOfJob } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type { EngineEvent } from './events.js';
 import type { ReplicationOptions } from './roles/options.js';
+import type { ScheduleOptions } from './schedules.js';
 import type { EngineSettings } from './settings.js';
 import type { Effect, Input, State } from './supervisor/contract.js';
 import type { HealthOptions } from './watch/options.js';
@@ -53,6 +54,8 @@ export interface EngineOptions {
   readonly health?: HealthOptions;
   /** Without this no subject whose policy has `replication` is started. */
   readonly replication?: ReplicationOptions;
+  /** Without this no job runs on a schedule. */
+  readonly schedules?: ScheduleOptions;
   /** Without this no upstream file is written. */
   readonly upstreams?: UpstreamsOptions;
   /** Without this no stop waits for another instance. `createAgentCore` provides it. */

@@ -21,6 +21,7 @@ export {
   noticesAmong,
   nounOf,
   problemsAmong,
+  type ScheduleFigures,
   warningsAmong,
 } from './conditions/condition.js';
 export { deriveConditions, localEvidence } from './conditions/derive.js';

@@ -170,6 +170,17 @@ export type {
 } from './root-cause.js';
 export { isNewer, isSuperseded, type JobVersion, type RunRecord, type SpentJob, withBegun, withFinished } from './run-record.js';
 export {
+  describeMoment,
+  type EndedRun,
+  type NextDue,
+  RUN_LOST_MS,
+  type Schedule,
+  type ScheduledRun,
+  type ScheduleReport,
+  scheduledJobOf,
+  subjectOfRuns,
+} from './schedule.js';
+export {
   badAmong,
   type ClockSignal,
   type DiskSpaceSignal,

@@ -15,6 +15,8 @@ export interface Component {
   /** The directory to which a link in `cwd` led when this was declared. */
   readonly release?: string;
   readonly policy: Policy;
+  /** A scheduled job has no instances, so its changes need no steps. */
+  readonly schedule?: unknown;
   /** This is present if it can read changed files without a restart. */
   readonly reload?: unknown;
   readonly rollout?: RolloutSettings | undefined;

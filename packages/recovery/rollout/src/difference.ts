@@ -56,6 +56,7 @@ function changesOf(
   instances: readonly InstanceDrift[],
 ): readonly Change[] {
   if (next === undefined) return [{ kind: 'removed', subjects: instances.map(({ subject }) => subject), causes: [] }];
+  if (old === undefined && next.schedule !== undefined) return [{ kind: 'added', subjects: [], causes: [] }];
   const kept = instances.filter(({ presence }) => presence === 'kept');
   const isFromOrToZero = old?.instances === 0 || next.instances === 0;
   if (instances.every(({ presence }) => presence === 'added') && !isFromOrToZero) return change('added', instances, []);

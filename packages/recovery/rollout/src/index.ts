@@ -34,5 +34,7 @@ export {
   type Step,
 } from './record.js';
 export { isRollback, pinned, withRollbackCode } from './releases.js';
+export type { DeclaredJob, SchedulerPorts } from './schedules/ports.js';
+export { Scheduler } from './schedules/scheduler.js';
 export { Steadiness, type Unsteady } from './steadiness.js';
 export { pauseOf } from './traffic.js';

@@ -136,6 +136,7 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   holdMs: whole('holdMs', 'refresh', 'proxy.hold'),
   upstreams: whole('upstreams', 'refresh'),
   runs: whole('runs', 'refresh', 'recover.ladder'),
+  schedule: whole('schedule', 'refresh'),
   rollout: whole('rollout', 'refresh'),
   observe: whole('observe', 'restart'),
   rollBack: whole('rollBack', 'refresh'),

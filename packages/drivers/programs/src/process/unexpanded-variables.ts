@@ -1,12 +1,12 @@
 // Compose and shells expand `${NAME}` in an env file. A program that got it as it stands would use it as a password or an address.
 import { attempt } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
-import type { DeclarationRule } from '@reknit/kinds';
+import { asRunnable, type DeclarationRule } from '@reknit/kinds';
 import { hasReference, instantiate, readEnvFile } from '@reknit/launch';
 
 export const hasUnexpandedVariables: DeclarationRule = (component, { isHere }) => {
   if (!isHere || component.envFiles === undefined || component.expandEnv !== undefined) return undefined;
-  const paths = subjectsOf(component).flatMap(
+  const paths = subjectsOf(asRunnable(component)).flatMap(
     (_, at) => instantiate(component, { instance: at + 1, port: component.ports[at] }).envFiles ?? [],
   );
   for (const path of new Set(paths)) {

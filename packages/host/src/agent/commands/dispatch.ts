@@ -26,7 +26,8 @@ export function createDispatch(parts: AgentParts & Peers, table: Record<string, 
     if (host !== undefined) return await forward(host, kind, input, parts);
     // A command for a whole component may name an instance of another host, and its handler checks that name.
     const isOfComponent = entry.runsOn === 'component-host' && input.component !== undefined;
-    if (entry.runsOn !== 'any-host' && !isOfComponent && input.subject !== undefined) requireSubject(parts.engine, input.subject);
+    if (entry.runsOn !== 'any-host' && !isOfComponent && input.subject !== undefined)
+      requireSubject(parts.engine, input.subject, { takesJobs: entry.runsOn === 'component-host' });
     if (entry.runsOn === 'incident-host') input.id = findIncident(parts.engine.incidents(), input.id!).id;
     const level = caller === 'peer' && input.by !== undefined ? 'info' : 'debug';
     parts.runtime.log.log(level, 'runs a command', { kind, caller, by: input.by ?? '' });

@@ -4,6 +4,7 @@ import type { PageSpec } from '@reknit/config';
 import type { Engine, Why } from '@reknit/engine';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { ExistingEtcd } from '@reknit/members';
+import type { RunBook } from '@reknit/model';
 import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type * as v from 'valibot';
@@ -77,6 +78,7 @@ export interface AgentParts {
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
   readonly specification: Specification;
+  readonly runs: RunBook;
   /** The components that the watch has found. */
   readonly found: () => readonly ProcessComponent[];
   /** This is absent outside a fleet. */

@@ -2,7 +2,7 @@
 
 import { say } from '@reknit/base/codes';
 import { type HealthEvidence, isElsewhere } from '@reknit/health';
-import { FRESH_MS } from '@reknit/model';
+import { FRESH_MS, scheduledJobOf, subjectOfRuns } from '@reknit/model';
 import { AgentError, detailOf } from '../agent-error.js';
 import type { Peers } from '../remote/run-on-host.js';
 import type { AgentParts, CommandEntry } from './entry.js';
@@ -22,7 +22,7 @@ export function otherHostOf({ runsOn }: CommandEntry, input: Named, parts: Agent
     'incident-host': () => engine.incidents().some((each) => each.id.startsWith(name)),
     'operation-host': () => name.endsWith(`@${config.gossip?.host}`),
   };
-  if (isHere[runsOn]()) return undefined;
+  if (isHere[runsOn]() || engine.schedules?.has(scheduledJobOf(name) ?? '')) return undefined;
   if (runsOn === 'operation-host') return name.split('@')[1];
   const hosts = engine.evidence()?.hosts ?? [];
   const found = hostsIn(hosts, name);
@@ -52,6 +52,10 @@ export function hostsIn(hosts: HealthEvidence['hosts'], target: string): readonl
   const current = all.filter(
     (each) => each.isLocal || !all.some((own) => own.isLocal && own.subject === each.subject && own.host),
   );
+  const ofJob = hosts.filter(({ report }) =>
+    report?.schedules?.some(({ component }) => [component, subjectOfRuns(component)].includes(target)),
+  );
+  if (ofJob.length > 0) return ofJob.map(({ name }) => name);
   const named = current.filter(({ subject, component }) => subject === target || component === target);
   // The id of an incident begins with its subject, and has two more parts.
   const ofIncident = current.filter(

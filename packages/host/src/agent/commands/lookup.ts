@@ -1,7 +1,7 @@
 // Finds what a command names on this host, or refuses the command.
 import { type Message, say, withCode } from '@reknit/base/codes';
 import type { Engine } from '@reknit/engine';
-import type { Incident } from '@reknit/model';
+import { type Incident, scheduledJobOf } from '@reknit/model';
 import { AgentError } from '../agent-error.js';
 
 const refusal = (reason: string, cure: string): Error =>
@@ -17,17 +17,24 @@ export function findIncident(all: readonly Incident[], id: string, refuse = refu
   throw refuse(`${matching.length} incidents begin with "${id}"`, `use a longer prefix: ${newest.join(', ')}`);
 }
 
-export function requireSubject(engine: Engine, subject: string | undefined): void {
+/** @param takesJobs the command also applies to a scheduled job, as a pause does */
+export function requireSubject(engine: Engine, subject: string | undefined, { takesJobs = false } = {}): void {
+  const job = scheduledJobOf(subject ?? '');
+  if (job !== undefined && engine.schedules?.has(job)) {
+    if (takesJobs) return;
+    throw new AgentError('refused', say('schedule.not-supervised', { job }));
+  }
   const names = engine.status().subjects.map((each) => each.subject);
   if (subject === undefined || names.includes(subject)) return;
   throw new AgentError('refused', say('command.unknown-component', { name: subject, known: names.join(', ') }));
 }
 
-const WHY_ABSENT: Readonly<Record<'dashboard' | 'fleetRollouts' | 'moves' | 'roster', Message>> = {
+const WHY_ABSENT: Readonly<Record<'dashboard' | 'fleetRollouts' | 'moves' | 'roster' | 'schedules', Message>> = {
   dashboard: say('command.no-dashboard'),
   fleetRollouts: say('command.no-fleet'),
   moves: say('command.nowhere-to-move'),
   roster: say('command.no-remote-commands'),
+  schedules: say('command.unknown'),
 };
 
 /** Returns a part that not every agent has. */

@@ -4,6 +4,7 @@ import type { Copies, CopyState, Switchover, Why } from '@reknit/engine';
 import type { SwimPeerStatus } from '@reknit/failure-detector';
 import type { EngineStatus, HealthCondition, HealthEvidence } from '@reknit/health';
 import type { ProcessComponent } from '@reknit/kinds';
+import type { ScheduledRun } from '@reknit/model';
 import type { Pause } from '@reknit/repair';
 import type { ProcessIdentity } from '@reknit/runtime';
 import * as v from 'valibot';
@@ -84,6 +85,27 @@ const BACKUP_FIGURES = v.object({
   activity: v.nullable(text('the work that is under way')),
 });
 
+const RUN_FIELDS = {
+  id: text(),
+  host: text(),
+  trigger: oneOf(['schedule', 'repeat', 'manual']),
+  dueAt: v.optional(number('the first due time that it serves')),
+  by: v.optional(text('who has started it by hand')),
+  startedAt: number(),
+};
+export const SCHEDULED_RUN = objectOf<ScheduledRun>()(RUN_FIELDS);
+export const RUN_OUTCOME = oneOf(['succeeded', 'failed', 'timed-out', 'stopped', 'unknown', 'missed']);
+
+const SCHEDULE_FIGURES = v.object({
+  cron: text(),
+  timeZone: text(),
+  nextAt: v.nullable(number('milliseconds since the epoch; it lies in the past while a run waits')),
+  running: v.nullable(SCHEDULED_RUN),
+  last: v.nullable(v.object({ ...RUN_FIELDS, endedAt: number(), outcome: RUN_OUTCOME })),
+  succeededAt: v.nullable(number('the end of the last successful run')),
+  heldBy: v.nullable(text('why no run is started now')),
+});
+
 export const CONDITION = objectOf<HealthCondition>()({
   id: text('`store`, `backup`, or the kind and the name, such as `host/a`'),
   kind: oneOf([
@@ -94,6 +116,7 @@ export const CONDITION = objectOf<HealthCondition>()({
     'keyspace',
     'backup',
     'certificates',
+    'schedule',
     'revision',
     'proxy',
     'agent',
@@ -146,6 +169,7 @@ export const CONDITION = objectOf<HealthCondition>()({
   notes: v.optional(texts('what is not protected and why, such as replication that is not encrypted yet')),
   roles: v.optional(list(ROLE, 'the instances of a database, on all hosts')),
   backup: v.optional(BACKUP_FIGURES),
+  schedule: v.optional(SCHEDULE_FIGURES),
 });
 
 export const WHY = objectOf<Why>()({

@@ -42,6 +42,7 @@ import {
   WHY,
 } from './results.js';
 import { ROSTER_COMMANDS } from './roster-commands.js';
+import { RUN_COMMANDS } from './run-commands.js';
 
 /** The handler's refusal can say what is wrong with such a field, while that of `dispatch` is fixed. */
 const parsedByHandler = <Value>(): v.GenericSchema<Value> => v.any();
@@ -369,6 +370,7 @@ export const COMMANDS = {
   ...MOVE_COMMANDS,
   ...ROSTER_COMMANDS,
   ...PASSWORD_COMMANDS,
+  ...RUN_COMMANDS,
   /** Hands instances over to other hosts, unless `handsOver` is false, and stops the rest in order. Then the agent exits. */
   'stop-all': command({
     input: v.object({ by: TEXT, handsOver: v.optional(flag()) }),

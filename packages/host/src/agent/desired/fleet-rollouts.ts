@@ -25,6 +25,7 @@ import type { CommandKind, InputOf, ResultOf } from '../commands/table.js';
 import type { Gossip } from '../gossip/gossip.js';
 import type { AgentPlatform } from '../platform.js';
 import { addressesIn, type Peers } from '../remote/run-on-host.js';
+import { whyNotScheduled } from '../schedules.js';
 import type { FleetReply } from './fleet-messages.js';
 import { COMPONENT_RULES, type Declaration } from './rollout.js';
 
@@ -103,6 +104,9 @@ export class FleetRollouts {
   async request(request: FleetRequest): Promise<FleetReply> {
     const { clock } = this.#platform.runtime;
     this.#requireOn();
+    const wanted = request.kind === 'apply' ? request.shares.flatMap(({ components }) => components) : [];
+    const ofLevel = await whyNotScheduled(this.#parts.engine, wanted);
+    if (ofLevel !== undefined) throw new AgentError('refused', say('command.change-refused', { reason: ofLevel }));
     const other = this.#hosts().find(({ isHeard, report }) => isHeard && report?.stamp === undefined);
     if (other !== undefined && request.kind !== 'cancel')
       return { loop: `the agent of host ${other.name} was started without  fleet.remoteCommands` };

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { subjectsOf } from '@reknit/config';
 import type { SubjectStatus } from '@reknit/health';
-import { ADDRESS_VARIABLE, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
+import { ADDRESS_VARIABLE, asRunnable, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { describeTakenPort, listenersOn, listeningPorts } from '@reknit/linux';
 import { backupObstacle, type ComponentDriver, changedFields, kindObstacle, type ProcessPlatform } from '@reknit/programs';
@@ -79,7 +79,8 @@ export const obstaclesOf = ({ components }: Declaration, driver: () => Component
   });
 
 /** Every instance counts, because each may move here. */
-function whyNotRunnable(component: ProcessComponent, driver: ComponentDriver): string | undefined {
+function whyNotRunnable(declared: ProcessComponent, driver: ComponentDriver): string | undefined {
+  const component = asRunnable(declared);
   const obstacles = subjectsOf(component).map((subject, at) => {
     const instance = instantiate(component, { instance: at + 1, port: component.ports[at] });
     return driver.whyNotStartable(subject, component) ?? kindObstacle(instance) ?? backupObstacle(instance);

@@ -9,6 +9,7 @@ import {
   addBackupGauges,
   addConditionGauges,
   addDatabaseGauges,
+  addScheduleGauges,
   addSignalGauges,
   addStateGauges,
   type SignalSource,
@@ -34,6 +35,7 @@ export function createAgentMetrics(source: MetricsSource, earlier: readonly Engi
   addStateGauges(registry, status);
   addConditionGauges(registry, () => source.conditions?.() ?? []);
   addDatabaseGauges(registry, () => source.conditions?.() ?? []);
+  addScheduleGauges(registry, () => source.conditions?.() ?? []);
   addSignalGauges(registry, source);
   addBackupGauges(registry, () => source.backup?.());
   for (const event of earlier) meters.note(event);

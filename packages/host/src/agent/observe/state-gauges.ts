@@ -153,6 +153,20 @@ export function addDatabaseGauges(registry: Registry, conditions: () => readonly
   );
 }
 
+/** Every agent reports the scheduled jobs of the whole fleet. */
+export function addScheduleGauges(registry: Registry, conditions: () => readonly HealthCondition[]): void {
+  const figures = [
+    ['reknit_job_last_success_timestamp_seconds', 'When a run of a scheduled job last succeeded; 0 if none has.', 'succeededAt'],
+    ['reknit_job_next_run_timestamp_seconds', 'When its next run is due.', 'nextAt'],
+  ] as const;
+  for (const [metric, help, field] of figures)
+    gauges(registry, metric, help, ['name'], () =>
+      conditions().flatMap(({ name, schedule }) =>
+        schedule ? [[{ name }, (schedule[field] ?? 0) / MS_PER_SECOND] as const] : [],
+      ),
+    );
+}
+
 function addDatabaseBackupGauges(registry: Registry, conditions: () => readonly HealthCondition[]): void {
   const figures = [
     ['reknit_database_backup_lag_seconds', 'Seconds of writes that a database would lose with all its hosts.', 'lostSeconds', 1],

@@ -4,6 +4,7 @@ import { shellWord } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/config';
 import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host/agent';
+import { asRunnable } from '@reknit/kinds';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';
 import { isWatch } from '../deployment/running-watch.js';
@@ -79,7 +80,8 @@ function nobodyToAsk(site: Site | undefined): OperationError {
  * @throws OperationError if there is no such name
  */
 export function subjectsNamed(site: Site | undefined, name: string): readonly string[] {
-  const { nodes, components = [] } = declaredAt(site) ?? {};
+  const { nodes, components: declared = [] } = declaredAt(site) ?? {};
+  const components = declared.map(asRunnable);
   const names = nodes?.map((node) => node.name).concat(components.flatMap(subjectsOf));
   if (site === undefined || names === undefined || names.includes(name)) return [name];
   const component = components.find((each) => each.name === name);

@@ -1,5 +1,6 @@
 // The agent that an operation is about: that of a data directory here, or that of another host of the fleet.
 import type { AgentConnection, Declared } from '@reknit/host/agent';
+import { scheduledJobOf } from '@reknit/model';
 import { type ClusterChoice, type FoundCluster, findCluster } from '../deployment/find-cluster.js';
 import { readConfigWithFound } from '../layout/agent-config.js';
 import { findAgent } from './agent-launcher.js';
@@ -39,6 +40,12 @@ export const declaredAt = (site: Site | undefined): Declared | undefined =>
 export function isComponentAt(site: Site | undefined, target: string): boolean {
   const { nodes = [], components = [] } = declaredAt(site) ?? {};
   return components.some(({ name }) => name === target) && nodes.every(({ name }) => name !== target);
+}
+
+/** Returns the scheduled job that this name, or the name of its process, stands for there. */
+export function scheduledJobAt(site: Site | undefined, target: string): string | undefined {
+  const name = scheduledJobOf(target) ?? target;
+  return declaredAt(site)?.components?.some((each) => each.name === name && each.schedule !== undefined) ? name : undefined;
 }
 
 /** What the watch has found is in no revision, so no rollout restarts it. Returns its only instance, and any other name as it is. */

@@ -1,6 +1,6 @@
 // Finds doubtful content in the commands and files that a declaration names. They have always been accepted, so these warnings fail no check.
 import { statSync } from 'node:fs';
-import type { ProcessComponent } from '@reknit/kinds';
+import { asRunnable, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
 import { readPassword } from '@reknit/members';
 import { containerWarnings, outputWarning } from '@reknit/programs';
@@ -15,7 +15,7 @@ export const passwordFileWarnings = (file: string | undefined): readonly string[
 
 function warningsOf(component: ProcessComponent): readonly string[] {
   const { name, ports, config } = component;
-  const first = component.instances === 0 ? [] : [instantiate(component, { instance: 1, port: ports[0] })];
+  const first = asRunnable(component).instances === 0 ? [] : [instantiate(component, { instance: 1, port: ports[0] })];
   const empty = config
     .filter(isEmptyFile)
     .map((path) => `${path}, a configuration file of ${name}, is empty; check that it was written completely`);

@@ -255,6 +255,8 @@ export async function restartComponent(directory: string, name: string, options:
 
 export function requireScalable(component: ProcessComponent, instances: number): void {
   const { name, ports, policy, replication } = component;
+  if (component.schedule !== undefined)
+    throw invalidError(`${name} runs on a schedule`, `to hold its runs back, use  reknit pause ${name} --for 1h`);
   if (instances > 1 && isFront(component))
     throw invalidError(`${name} has one instance on each host`, 'more instances need more hosts');
   if (instances > 1 && replication !== undefined && policy.hosts !== undefined)

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { messageOf } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
 import { componentsDirectory, inheritanceIn } from '@reknit/host/agent';
-import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
+import { asRunnable, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { type CommandBeside, logInBeside } from '@reknit/programs';
 import { createNodeDisk } from '@reknit/runtime/node';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
@@ -33,7 +33,7 @@ export async function planExec(name: string, words: readonly string[]): Promise<
   const { dataDir, config } = deploymentIn(found);
   requireOwner(dataDir);
   const [subject = name] = subjectsNamed(dataDir, name);
-  const component = config.components?.find((each) => each.name === name || subjectsOf(each).includes(subject));
+  const component = config.components?.map(asRunnable).find((each) => each.name === name || subjectsOf(each).includes(subject));
   if (component === undefined)
     throw invalidError(`${name} is a member of the store`, 'name a component, or one of its instances');
   if (!isStartedByAgent(component))

@@ -7,7 +7,7 @@ import { describeRootCause } from '@reknit/model';
 import { invalidError, OperationError } from '../../common/operation-error.js';
 import { askAgent, instancesNamed } from '../agent/agent-request.js';
 import { followGoal } from '../agent/follow-goal.js';
-import { declaredAt, type Site, siteOf } from '../agent/site.js';
+import { declaredAt, type Site, scheduledJobAt, siteOf } from '../agent/site.js';
 import { giveOrder, type OrderOptions } from './orders.js';
 
 export interface InstanceOutcome {
@@ -39,6 +39,7 @@ export function stopInstances(
   { by, endpoints }: Pick<OrderOptions, 'by' | 'endpoints'>,
 ): Promise<readonly InstanceOutcome[]> {
   const site = siteOf(endpoints);
+  refuseScheduled(site, target);
   const names = instancesNamed(site, target);
   refuseUnstoppable(site, target, names);
   return askAgent(endpoints, target, async (agent) => {
@@ -68,6 +69,15 @@ export function stopInstances(
   });
 }
 
+function refuseScheduled(site: Site | undefined, target: string): void {
+  const job = scheduledJobAt(site, target);
+  if (job !== undefined)
+    throw invalidError(
+      `${job} runs on a schedule`,
+      `start a run with  reknit job run ${job} , stop one with  reknit job stop ${job} , or hold them back with  reknit pause ${job} --for 1h`,
+    );
+}
+
 function refuseUnstoppable(site: Site | undefined, target: string, names: readonly string[]): void {
   const { nodes = [], components = [] } = declaredAt(site) ?? {};
   if (nodes.some(({ name }) => name === target))
@@ -81,6 +91,7 @@ function refuseUnstoppable(site: Site | undefined, target: string, names: readon
 /** Starts and verifies those instances that are down. One that fails does not hold the others back. */
 export async function startInstances(target: string, options: OrderOptions): Promise<readonly InstanceOutcome[]> {
   const site = siteOf(options.endpoints);
+  refuseScheduled(site, target);
   const names = await withLastPrimaryFirst(instancesNamed(site, target), site, options);
   const outcomes: InstanceOutcome[] = [];
   for (const name of names) outcomes.push((await onceStarted(name, site, options)) ?? (await start(name, options)));

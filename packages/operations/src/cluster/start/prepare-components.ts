@@ -3,7 +3,7 @@
 
 import { subjectsOf } from '@reknit/config';
 import { stopDependantsFirst } from '@reknit/engine';
-import type { ProcessComponent } from '@reknit/kinds';
+import { asRunnable, type ProcessComponent } from '@reknit/kinds';
 import type { RunningInstance } from '@reknit/programs';
 import { isFront } from '@reknit/proxy';
 import type { Runtime } from '@reknit/runtime';
@@ -52,7 +52,7 @@ export async function prepareComponents(preparation: Preparation): Promise<Reado
   await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, runsMore, ours });
   for (const { message } of obstacles.values()) tellObstacle(`${message}. Everything else is started.`);
   for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
-  const declared = new Set(components.flatMap(subjectsOf));
+  const declared = new Set(components.map(asRunnable).flatMap(subjectsOf));
   await stopSurplus(
     running.filter(({ subject }) => !declared.has(subject)),
     preparation,
@@ -88,7 +88,7 @@ export async function stopSurplus(
   const config = readAgentConfig(dataDir);
   const previous = [...(config?.components ?? []), ...(config?.previous?.components ?? [])];
   const all = surplus.map((instance) => {
-    const component = previous.find((each) => subjectsOf(each).includes(instance.subject));
+    const component = previous.find((each) => subjectsOf(asRunnable(each)).includes(instance.subject));
     return { group: instance.subject, dependsOn: [], ...component?.policy, ...instance, how: component?.stop };
   });
   await stopDependantsFirst(all, async ({ subject, pids, stop, how }) => {

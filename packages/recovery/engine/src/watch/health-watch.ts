@@ -3,6 +3,7 @@
 import type { Millis } from '@reknit/base';
 import { type HealthEvidence, type HostReport, isOfMachine, withKilledProcesses } from '@reknit/health';
 import { EVERYTHING } from '@reknit/model';
+import type { Scheduler } from '@reknit/rollout';
 import { sleep, type Timer } from '@reknit/runtime';
 import type { Executor } from '../executor.js';
 import type { HostContext } from '../host-context.js';
@@ -29,6 +30,7 @@ export interface HealthWatchOptions extends HealthOptions, Pick<ChangeWatchOptio
   readonly executor: Executor;
   readonly reporter: Reporter;
   readonly pages: PageWatch;
+  readonly schedules: Pick<Scheduler, 'report'> | undefined;
 }
 
 export class HealthWatch {
@@ -157,6 +159,7 @@ export class HealthWatch {
       complaints: host.complaints?.report(),
       declaration: this.#options.declaration?.(),
       fallBacks: this.#options.fallBacks?.(),
+      schedules: this.#options.schedules?.report(),
       store: this.#probe.report(),
       shards: this.#shards?.report(),
       replicas: replicas.length === 0 ? undefined : replicas,

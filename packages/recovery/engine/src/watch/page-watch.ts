@@ -42,6 +42,7 @@ export class PageWatch {
       journal: host.journal,
       channels,
       isJob: (subject) =>
+        subject.startsWith('schedule/') ||
         host.driver.subjects.some(
           (each) =>
             [each, `component/${host.policy(each).group}`].includes(subject) &&

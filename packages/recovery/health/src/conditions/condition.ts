@@ -2,7 +2,7 @@
 // and each host's certificates. `status`, its exit code, `why`, the metrics and the pages all read this list.
 import { ownValue } from '@reknit/base';
 import { type Coded, codeAndValues, type Said, say, textOf, type Wording } from '@reknit/base/codes';
-import type { BaseFact, RootCause, SubjectNotice } from '@reknit/model';
+import type { BaseFact, EndedRun, RootCause, ScheduledRun, SubjectNotice } from '@reknit/model';
 
 export type ConditionKind =
   | 'host'
@@ -15,6 +15,7 @@ export type ConditionKind =
   | 'revision'
   | 'proxy'
   | 'agent'
+  | 'schedule'
   | MachineKind;
 
 /** A disk, a certificate that a service serves, and the memory of a component. */
@@ -91,6 +92,20 @@ export interface HealthCondition extends Coded {
   readonly notes?: readonly string[];
   /** Only the backup of a database has it. */
   readonly backup?: BackupFigures;
+  /** Only a scheduled job has it. */
+  readonly schedule?: ScheduleFigures;
+}
+
+/** A null stands for what there is not, or not yet. Times are those of the wall clock. */
+export interface ScheduleFigures {
+  readonly cron: string;
+  readonly timeZone: string;
+  /** It lies in the past while a run waits. */
+  readonly nextAt: number | null;
+  readonly running: ScheduledRun | null;
+  readonly last: Omit<EndedRun, 'problem'> | null;
+  readonly succeededAt: number | null;
+  readonly heldBy: string | null;
 }
 
 /** What has become of everything that ran on a lost host. */

@@ -14,6 +14,7 @@ import { withMachines } from './machine/machine.js';
 import { proxyConditions } from './proxies.js';
 import { revisionConditions } from './revisions.js';
 import { withRootCauses } from './root-causes.js';
+import { scheduleConditions } from './schedules.js';
 import { storeConditions } from './store.js';
 import { isElsewhere } from './subject-state.js';
 import { knownSubjects } from './subjects.js';
@@ -33,6 +34,7 @@ export function deriveConditions(evidence: HealthEvidence): readonly HealthCondi
     ...evidence.hosts.flatMap((host) => agentConditions(host, evidence)),
     ...proxies,
     ...withHarmToClients(withRootCauses(components, subjects), evidence),
+    ...scheduleConditions(evidence, base),
     ...backups,
     ...revisionConditions(evidence),
     ...fallBackConditions(evidence),

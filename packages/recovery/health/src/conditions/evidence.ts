@@ -14,6 +14,7 @@ import type {
   Name,
   OpenSet,
   RootCause,
+  ScheduleReport,
   SubjectNotice,
 } from '@reknit/model';
 import { FRESH_MS } from '@reknit/model';
@@ -219,6 +220,8 @@ export interface HostReport {
   readonly changes?: readonly ChangeReport[] | undefined;
   /** This is absent unless a failure here was traced to a program that passes its own probes. */
   readonly complaints?: readonly Complaint[] | undefined;
+  /** This is absent on a host without a scheduled job. */
+  readonly schedules?: readonly ScheduleReport[] | undefined;
   readonly fallBacks?: readonly FallBackReport[] | undefined;
   /** This is absent while there is nothing to say. */
   readonly agent?: AgentReport | undefined;

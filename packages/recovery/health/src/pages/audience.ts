@@ -17,7 +17,9 @@ const isCritical = (condition: HealthCondition): boolean =>
   isUrgent(condition) || condition.keepsCrashing === true || condition.roles?.some(({ isKept }) => isKept) === true;
 
 const componentOf = ({ id, kind, name, components = [] }: HealthCondition): readonly string[] =>
-  kind === 'component' || (kind === 'backup' && id !== kind) || (kind === 'revision' && name !== 'fleet') ? [name] : components;
+  kind === 'component' || kind === 'schedule' || (kind === 'backup' && id !== kind) || (kind === 'revision' && name !== 'fleet')
+    ? [name]
+    : components;
 
 /** Returns the components to which a failure was traced. Their teams must hear of it, even if their own probes pass. */
 export const rootsOf = (lead: HealthCondition | undefined, all: readonly HealthCondition[]): readonly string[] =>

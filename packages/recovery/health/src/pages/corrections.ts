@@ -195,10 +195,11 @@ function tellKeptCopies(review: Review, open: OpenPage): readonly string[] {
   return [...told, ...kept];
 }
 
-/** A warning may be weeks old when its time runs out. */
+/** A warning may be weeks old when its time runs out. A job whose page is open may go wrong in another way. */
 function remind(review: Review, open: OpenPage): void {
   const { page, incident, lead } = open;
-  const turn = isOfMachine(lead) ? turnOfReminder(lead, { pagedAt: page.at, wall: review.input.wall }) : undefined;
+  const ofJob = lead.kind === 'schedule' && lead.state === 'degraded' && lead.code !== page.code ? lead.code : undefined;
+  const turn = isOfMachine(lead) ? turnOfReminder(lead, { pagedAt: page.at, wall: review.input.wall }) : ofJob;
   if (turn !== undefined && incident.acknowledged === undefined) follow(review, open, { turn });
 }
 

@@ -30,6 +30,7 @@ const GRACE_MS: Readonly<Record<Exclude<ConditionKind, MachineKind>, Millis>> = 
   keyspace: 300_000,
   backup: 300_000,
   revision: 300_000,
+  schedule: 300_000,
 };
 
 /** Nothing repairs a timer or its job, so this only waits for whoever is just editing or restarting one. */
@@ -196,7 +197,8 @@ function graceOf(condition: HealthCondition): Millis {
   if (kind === 'disk' || kind === 'tls' || kind === 'memory') return graceOfMachine(condition);
   // Each write that the primary takes meanwhile makes the choice between the copies dearer.
   if (roles?.some(({ isKept }) => isKept)) return OUTAGE_GRACE_MS;
-  if (keepsCrashing) return 0;
+  // The outcome of a run is final, and nothing repairs it.
+  if (keepsCrashing || (kind === 'schedule' && condition.state === 'degraded')) return 0;
   // An installation may enable a service minutes before it starts it.
   if (isBackground && !means(reasonIn(condition), 'owner.never-started')) return BACKGROUND_GRACE_MS;
   // A fall-back does not end by itself.
@@ -225,7 +227,7 @@ function outsideServiceOf({ rootCause }: HealthCondition): string | undefined {
 function causeOf(condition: HealthCondition, all: readonly HealthCondition[]): string {
   const root = causeChain(condition, all).at(-1) ?? condition;
   if (['host', 'certificates', 'proxy', 'agent'].includes(root.kind)) return root.kind;
-  if (isOfMachine(root)) return `${root.kind} ${root.code}`;
+  if (isOfMachine(root) || root.code === 'schedule.missed') return `${root.kind} ${root.code}`;
   if (root.closedLinks !== undefined) return root.closedLinks.join();
   // The cause in a dependency that passes its probes is known only to its callers.
   const found = root.rootCause ?? all.find(({ causedBy, rootCause }) => causedBy === root.id && rootCause?.chain)?.rootCause;

@@ -10,7 +10,9 @@ export interface BegunRun {
   readonly component: string;
   readonly subject: string;
   /** With `agent` nobody has asked for it: the host has started, the job has moved here, or a failed run is retried. */
-  readonly trigger: 'schedule' | 'manual' | 'deploy' | 'agent';
+  readonly trigger: 'schedule' | 'repeat' | 'manual' | 'deploy' | 'agent';
+  /** It is present if the run was that of another host, which was lost. */
+  readonly host?: string | undefined;
   readonly by?: string | undefined;
   /** All times are milliseconds since 1970. */
   readonly dueAt?: number | undefined;
@@ -19,7 +21,7 @@ export interface BegunRun {
 
 export interface RunEnd {
   /** With `unknown` its agent or its host was lost, and nobody has seen the exit code. With `stopped` somebody has ended it. */
-  readonly outcome: 'succeeded' | 'failed' | 'timed-out' | 'unknown' | 'stopped';
+  readonly outcome: 'succeeded' | 'failed' | 'timed-out' | 'unknown' | 'stopped' | 'missed';
   readonly endedAt: number;
   readonly exit?: ExitStatus | undefined;
   readonly reason?: Said | undefined;

@@ -68,7 +68,10 @@ export const BRIEF_TEXTS: Terms = {
 /** A job is never called down. Each text completes "the job NAME". */
 export const JOB_STATES: readonly (readonly [codes: readonly MessageCode[], text: string])[] = [
   [['component.unfinished'], 'has not finished'],
-  [['job.failed'], 'has failed'],
+  [['schedule.unconfirmed', 'schedule.clock-behind'], 'is not being run'],
+  [['schedule.missed'], 'has missed a run'],
+  [['schedule.host-lost', 'schedule.exit-unseen', 'schedule.cut-off', 'schedule.stopped'], 'may not have finished'],
+  [['job.failed', 'schedule.failed', 'schedule.failed-because', 'schedule.not-started', 'schedule.timed-out'], 'has failed'],
   [['job.hangs', 'job.hangs-without-past'], 'hangs'],
   [['job.queued', 'job.stays-active', 'job.timer-elapsed', 'job.timer-failed', 'job.timer-inactive'], 'is not being run'],
 ];

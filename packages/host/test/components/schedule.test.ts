@@ -1,0 +1,45 @@
+import { parseReknitFile } from '@reknit/host/components';
+import { expect, test } from 'vitest';
+
+const read = (fields: string, others = '') =>
+  parseReknitFile(`components:\n  report:\n    command: report\n    ${fields}\n${others}`, '/srv');
+
+test('a scheduled job has its defaults, and no instance that any version would start', () => {
+  const result = read('schedule: " 30  3 * * * "\n    oneShot: true\n    restart: never');
+  const [job] = result.ok ? result.file.components : [];
+  expect(job?.schedule).toEqual({ cron: '30 3 * * *', timeZone: 'UTC', timeoutMs: 3_600_000, catchUpMs: 3_600_000 });
+  expect(job?.instances).toBe(0);
+  expect(job?.policy.oneShot).toBeUndefined();
+});
+
+test.each([
+  ['schedule: */5 * * * *', 'needs quotes'],
+  ['schedule: * * * * *', 'needs quotes'],
+  ['schedule: @daily', 'needs quotes'],
+  ['schedule:', 'a cron expression'],
+  ['schedule: "0 0 30 2 *"', 'is never due'],
+  ['schedule: { timeZone: UTC }', 'a cron expression'],
+  ['schedule: { cron: "@daily", timeZone: Berlin }', 'Europe/Berlin\\"?'],
+  ['schedule: { cron: "@daily", timeZone: Asia/Shangai }', 'Asia/Shanghai'],
+  ['schedule: { cron: "@daily", timezone: UTC }', 'timeZone'],
+  ['schedule: "@daily"\n    ports: 8000', 'reknit restart NAME'],
+  ['schedule: "@daily"\n    instances: 3', 'everyHost'],
+  ['schedule: "@daily"\n    restart: always', 'a failed run is paged'],
+  ['schedule: "@daily"\n    start: { within: 5m }', 'timeout:'],
+  ['schedule: "@daily"\n    recover: { mode: passive }', 'a run is not repaired'],
+])('%j is refused with its cure', (fields, cure) => {
+  const result = read(fields);
+  expect(result.ok).toBe(false);
+  expect(JSON.stringify(result)).toContain(cure);
+});
+
+test('nothing may depend on a scheduled job', () => {
+  const result = read('schedule: "@daily"', '  web: { command: web, recover: { dependsOn: [report] } }');
+  expect(JSON.stringify(result)).toContain('nothing can wait for it');
+});
+
+test('a wildcard minute beside a fixed hour is accepted with a warning', () => {
+  const result = read('schedule: "* 3 * * *"');
+  expect(result.ok).toBe(true);
+  expect(JSON.stringify(result)).toContain('runs in every minute');
+});
