@@ -1,7 +1,7 @@
 // Prints one incident in full: the symptoms, the diagnosis and its alternatives, the repair, the verification, and the time of
 // each.
 
-import { accountOf } from '@reknit/health';
+import { accountOf, tellsOfFailure } from '@reknit/health';
 import {
   type Diagnosis,
   describeRootCause,
@@ -72,7 +72,8 @@ function rootCauseLines(paint: Paint, incident: Incident): readonly string[] {
   const unchecked = (examination?.unavailable ?? []).map((text) => ['not checked', text] as const);
   if ((rootCause ?? examination) === undefined) return [];
   const rows = [...rowsOfAccount(account, Date.now(), Number.POSITIVE_INFINITY), ...unchecked];
-  return [rootCause ? describeRootCause(rootCause) : 'unknown', ...labelledLines(paint, rows, '')];
+  const headline = rootCause ? [describeRootCause(rootCause)] : tellsOfFailure(account.facts) ? [] : ['unknown'];
+  return [...headline, ...labelledLines(paint, rows, '')];
 }
 
 function headline(paint: Paint, incident: Incident): string {

@@ -1,6 +1,6 @@
 // Prints what `reknit watch` has found: a line for each service, then the causes of the broken ones, and what could not be seen.
 
-import { describeState, nounOf } from '@reknit/health';
+import { describeState, nounOf, tellsOfFailure } from '@reknit/health';
 import { describeRootCause } from '@reknit/model';
 import { plural } from '@reknit/operations/common';
 import { isBroken, type Look, type LookedService } from '@reknit/operations/watch';
@@ -41,7 +41,8 @@ function detailsOf(paint: Paint, service: LookedService, now: number): readonly 
     ...(next === undefined ? [] : [['see', next] as const]),
   ];
   // Only what has a process, or has had one, is examined. The state of a stopped timer is all there is to say.
-  const withoutCause = service.facts === undefined && service.state !== 'unknown' ? reason : 'the cause is unknown';
+  const isUnexamined = service.facts === undefined && service.state !== 'unknown';
+  const withoutCause = isUnexamined || tellsOfFailure(facts) ? reason : 'the cause is unknown';
   const headline = `${component}: ${rootCause === undefined ? withoutCause : describeRootCause(rootCause)}`;
   return [`  ${paint.bold(headline)}`, ...labelledLines(paint, headline.endsWith(reason) ? rows.slice(1) : rows), ''];
 }

@@ -1,7 +1,16 @@
 // Prints the short answer of `reknit why`: the account of each failure, and what is being done. What holds now comes before the past.
 
+import { isUnchecked } from '@reknit/diagnosis';
 import type { Why } from '@reknit/engine';
-import { type Account, accountOf, conditionsNamed, describeState, problemsAmong, restsOnOldError } from '@reknit/health';
+import {
+  type Account,
+  accountOf,
+  conditionsNamed,
+  describeState,
+  problemsAmong,
+  restsOnOldError,
+  tellsOfFailure,
+} from '@reknit/health';
 import type { BaseFact } from '@reknit/model';
 import { type Incident, isAboutCondition, isPlannedChange } from '@reknit/model';
 import { dateTime } from '@reknit/operations/common';
@@ -72,14 +81,18 @@ export function troublesIn({ conditions = [], examinations = [] }: Why): readonl
 const describeSign = ({ kind, code }: BaseFact): string =>
   kind === 'error' ? 'has logged new errors' : code === 'fact.probe-slow' ? 'answers slowly' : 'has just failed a probe';
 
+export const exclusionsOf = ({ ruledOut, facts }: Examined): readonly string[] =>
+  ruledOut === undefined ? [] : [tellsOfFailure(facts) ? ruledOut : `the cause is unknown; ${ruledOut}`];
+
 /** What was not checked matters only while a failure is unexplained. */
 function unknownCauses({ examinations = [], conditions = [] }: Why): readonly string[] {
   const unexplained = problemsAmong(conditions).filter(({ rootCause, expected }) => rootCause === undefined && !expected);
   const notes = examinations
     .filter(({ subject, rootCause }) => rootCause === undefined && conditionsNamed(unexplained, subject).length > 0)
-    .flatMap(({ ruledOut, unavailable }) => [
-      ...(ruledOut === undefined ? [] : [`the cause is unknown; ${ruledOut}`]),
-      ...unavailable.map((text) => `not checked: ${text}`),
+    .flatMap((each) => [
+      ...exclusionsOf(each),
+      // The account has a row for an examination that did not finish.
+      ...(each.facts?.some(isUnchecked) ? [] : each.unavailable.map((text) => `not checked: ${text}`)),
     ]);
   return [...new Set(notes)];
 }

@@ -1,6 +1,6 @@
 // A root cause or a notice, with its evidence and the next step.
 
-import { type AccountRow, accountOf, accountRows, type Recorded } from '@reknit/health';
+import { type AccountRow, accountOf, accountRows, type Recorded, tellsOfFailure } from '@reknit/health';
 import type { HealthCondition } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
 import { componentLink } from '../route.js';
@@ -13,7 +13,7 @@ import { Ago, Card, Fact } from './basics.js';
 type RootCause = NonNullable<HealthCondition['rootCause']>;
 
 /** A newer agent may name another source. */
-const SOURCES = ['log', 'probe', 'change', 'waiting', 'system', 'history', 'database', 'driver'] as const;
+const SOURCES = ['log', 'probe', 'change', 'waiting', 'unchecked', 'system', 'history', 'database', 'driver'] as const;
 
 function labelOf(source: string): string {
   const known = SOURCES.find((each) => each === source);
@@ -65,7 +65,13 @@ export function Cause({ of }: { of: Recorded }): JSX.Element | null {
   if ((rootCause ?? facts) === undefined) return null;
   return (
     <>
-      <p>{rootCause ? <CauseSummary {...rootCause} /> : <b>{t('The cause is unknown')}</b>}</p>
+      <p>
+        {rootCause ? (
+          <CauseSummary {...rootCause} />
+        ) : (
+          <b>{t(tellsOfFailure(facts) ? 'What it reports' : 'The cause is unknown')}</b>
+        )}
+      </p>
       <CauseDetails of={of} />
     </>
   );

@@ -225,6 +225,8 @@ export const CHINESE = {
   system: '系统',
   change: '变更',
   waiting: '等待',
+  unchecked: '未检查',
+  'What it reports': '它报告的内容',
   'The cause is unknown': '原因未知',
   history: '历史',
   database: '数据库',

@@ -3,6 +3,7 @@
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, type Millis } from '@reknit/base';
+import { say, textOf, type Wording } from '@reknit/base/codes';
 import {
   addressesIn,
   type CauseFacts,
@@ -25,15 +26,16 @@ import {
 } from '@reknit/diagnosis/causes';
 import type { ProcessComponent } from '@reknit/kinds';
 import { startObstacle } from '@reknit/launch';
-import { isBelow, LOCAL, type Mount, probedPort, REMOTE, readMounts, resolveAccount, within } from '@reknit/linux';
+import { LOCAL, type Mount, probedPort, REMOTE, readMounts, resolveAccount, within } from '@reknit/linux';
 import type { ExaminationRequest } from '@reknit/model';
 import { machineId, resolveNames } from './addresses.js';
 import { componentOf, ServiceMap } from './calls/service-map.js';
 import { calleesOf, destinationsOf } from './calls/traffic.js';
-import { addressesInFiles, CONFIG_FILE, declaredAddresses, declaredPaths, readDeclaredFiles, settingsOf } from './declared.js';
+import { addressesInFiles, CONFIG_FILE, declaredAddresses, readDeclaredFiles, settingsOf } from './declared.js';
 import { addressesOf, collectDependencies, type Neighbour, withSiblings } from './dependency-facts.js';
 import { type Descriptor, descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import { collectChanges, collectDisks, collectPaths, type FileScope, hasNewSettings, isForOtherProcessor } from './file-facts.js';
+import { fileFilterOf } from './file-users.js';
 import { findFullMounts, namesMount } from './full-mounts.js';
 import { listenersAmong } from './habits.js';
 import { collectHost } from './host-facts.js';
@@ -72,6 +74,7 @@ const isService = ({ policy, replication }: ProcessComponent): boolean =>
 
 export class FactCollection {
   readonly unavailable: string[] = [];
+  readonly unfinished: Wording[] = [];
   readonly #of: Examined;
   readonly #request: ExaminationRequest;
   readonly #deadline: Millis = performance.now() + EXAMINATION_MS_MAX;
@@ -116,6 +119,7 @@ export class FactCollection {
       clockOffsetMs: request.clockOffsetMs,
       startedAt: this.run.startedAt,
       wellUntil: this.#state() === 'well' ? this.run.well?.to : unserved ? onset : recorder.wellUntil,
+      heldCause: recorder.heldCause,
       earlier: recorder.standing === 'none' ? undefined : recorder.standing,
       failedAtStart: !hasServed(this.run) && !(exit?.code === 0 && view.owned?.hasRunUnseen === true),
       history: recorder.historyUntilNow(this.#pids, this.#probe),
@@ -126,7 +130,7 @@ export class FactCollection {
   async collect(): Promise<CauseFacts> {
     const { view, recorder } = this.#of;
     if (this.#request.about === 'changes') return await this.#collectOnlyChanges(mountsOf(view));
-    if (wasKilled(this.#facts) && !this.run.isEndedByAgent) await this.#step('its host', this.#collectHost());
+    if (wasKilled(this.#facts) && !this.run.isEndedByAgent) await this.#step(say('term.its-host'), this.#collectHost());
     if (wasKilled(this.#facts) || (this.#facts.state === 'well' && this.#pids.length === 0)) return this.#facts;
     if (this.#request.exit !== undefined) await sleep(AFTER_EXIT_MS);
     const [mounts, descriptors] = [mountsOf(view), descriptorsOf(this.#pids)];
@@ -138,21 +142,21 @@ export class FactCollection {
     recorder.followLogs(view, view.owned === undefined ? mounts : readMounts());
     this.#noteProbe();
     const process = this.#step(
-      'its processes',
+      say('term.its-processes'),
       this.#collectProcess(descriptors).then(() => this.#collectHost()),
     );
-    if (!(await this.#step('its log', this.#collectErrors(mounts)))) this.#add({ isLogUnread: true });
+    if (!(await this.#step(say('term.its-log'), this.#collectErrors(mounts)))) this.#add({ isLogUnread: true });
     this.#add({ history: recorder.withErrorsRead(this.#facts.history) });
     await Promise.all([
       process,
-      this.#step('its files and disks', this.#collectFiles(mounts)).then(() => this.#collectTimeline(mounts)),
-      this.#step('its connections', this.#collectNetwork(descriptors, mounts)),
+      this.#step(say('term.its-files'), this.#collectFiles(mounts)).then(() => this.#collectTimeline(mounts)),
+      this.#step(say('term.its-connections'), this.#collectNetwork(descriptors, mounts)),
     ]);
     if (this.#naming !== undefined) await within(this.#deadline - performance.now(), this.#naming);
     if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
     for (const { stuckOn } of [LOCAL, REMOTE]) if (stuckOn !== undefined) this.unavailable.push(`${stuckOn}: it does not answer`);
     // A lane that hangs answers at once, and with nothing.
-    if (LOCAL.stuckOn !== undefined) this.#add({ isPartial: true });
+    if (LOCAL.stuckOn !== undefined) this.#miss(say('term.its-files'));
     return withEarlierFacts(this.#facts, recorder.lastFiles);
   }
 
@@ -167,15 +171,20 @@ export class FactCollection {
     this.#facts = { ...this.#facts, ...facts };
   }
 
+  #miss(what: Wording): void {
+    this.unfinished.push(what);
+    this.#add({ isPartial: true });
+  }
+
   /** Returns whether it has finished in time. */
-  async #step(what: string, work: Promise<void>): Promise<boolean> {
+  async #step(what: Wording, work: Promise<void>): Promise<boolean> {
     const outcome = await within(
       this.#deadline - performance.now(),
       work.then(() => '', String),
     );
     if (outcome === '') return true;
-    this.#add({ isPartial: true });
-    this.unavailable.push(`${what}: ${outcome ?? 'not read in time'}`);
+    this.#miss(what);
+    this.unavailable.push(`${textOf(what)}: ${outcome ?? 'not read in time'}`);
     return false;
   }
 
@@ -296,7 +305,9 @@ export class FactCollection {
     const user = declared ?? { uid: habits.uid ?? process.geteuid?.() ?? 0 };
     const fullWhileWell = this.#of.disks?.nearlyFullFor(at - since, mounts) ?? [];
     const suspectsData = failedAtStart && errors.some((error) => says(error, PARSING));
-    const scope: FileScope = { view, habits, mounts, user, suspectsData, fullWhileWell, skewMs: Date.now() - stamp() };
+    void this.#declaredFiles(mounts);
+    const uses = await fileFilterOf(this.#of, this.#of.neighbours());
+    const scope: FileScope = { view, habits, mounts, user, uses, suspectsData, fullWhileWell, skewMs: Date.now() - stamp() };
     if (this.#pids.length > 0) this.#add({ hasNewSettings: await hasNewSettings(this.run, scope) });
     const paths = await collectPaths(errors, scope);
     this.#add({ paths });
@@ -338,13 +349,9 @@ export class FactCollection {
   }
 
   async #findEdits(mounts: readonly Mount[]): Promise<void> {
-    const { view, recorder, neighbours, stamp } = this.#of;
-    const own = [view.managed.instance.cwd, ...declaredPaths(view.managed)];
-    const others = new Map(neighbours().map(({ view: { managed } }) => [managed.component.name, managed]));
-    const theirs = [...others.values()]
-      .flatMap((managed) => [managed.instance.cwd, ...declaredPaths(managed)])
-      .filter((path) => !own.some((each) => isBelow(each, path)));
-    const known = { included: [...(await this.#declaredFiles(mounts)).keys()], foreign: [...recorder.habits.written, ...theirs] };
+    const { view, recorder, stamp } = this.#of;
+    const included = [...(await this.#declaredFiles(mounts)).keys()];
+    const known = { included, written: recorder.habits.written, uses: await fileFilterOf(this.#of, this.#of.neighbours()) };
     recorder.edits = await recorder.files.find({ view, mounts, skewMs: Date.now() - stamp() }, known);
   }
 
@@ -404,7 +411,7 @@ export class FactCollection {
     const supervised = inScripts.filter((address) => fleetAddresses.includes(address));
     const declared = [...declaredAddresses(managed, view.secrets()), ...configured, ...supervised].filter((each) => !isOwn(each));
     const { listens } = recorder.habits;
-    if (read === undefined) this.#add({ isPartial: true });
+    if (read === undefined) this.#miss(say('term.its-files'));
     else recorder.habits.configured = [...new Set([...declared, ...addressesInFiles(files.values())])];
     const isLoopbackOnly = listening.length > 0 && listening.every(({ local }) => local.startsWith('127.'));
     const isAsked = this.#request.caller !== undefined && descriptors.length > 0;

@@ -26,6 +26,14 @@ export interface EditScope {
   readonly skewMs: number;
 }
 
+interface KnownFiles {
+  /** What its settings include, and what it writes itself. */
+  readonly included: readonly string[];
+  readonly written: readonly string[];
+  /** False for a file in its folder that is another program's. */
+  readonly uses: (path: string) => boolean;
+}
+
 /** A file that was unpacked or copied into place may have kept an old modification time. */
 async function writtenAt(path: string, mounts: readonly Mount[]): Promise<number> {
   const stats = await onMountOf(path, mounts, fs.promises.stat);
@@ -70,17 +78,14 @@ export class EditedFiles {
     }
   }
 
-  /**
-   * @param known.included what its settings include
-   * @param known.foreign the files that it writes, and the files and directories of other programs
-   */
-  async find(scope: EditScope, known: Readonly<Record<'included' | 'foreign', readonly string[]>>): Promise<readonly Edit[]> {
+  async find(scope: EditScope, known: KnownFiles): Promise<readonly Edit[]> {
     const { managed } = scope.view;
     const { cwd, command, envFiles = [] } = managed.instance;
     const atStart = [...envFiles, resolve(cwd, command)];
     const certain = [...managed.component.config, ...atStart];
-    const guessed = [...declaredPaths(managed), ...known.included, ...(await filesBeside(scope))].filter(
-      (path) => !known.foreign.some((each) => `${path}/`.startsWith(`${each}/`)),
+    const beside = (await filesBeside(scope)).filter((path) => [CODE, SETTINGS, MAYBE_DATA].some((kind) => kind.test(path)));
+    const guessed = [...declaredPaths(managed), ...known.included, ...beside.filter(known.uses)].filter(
+      (path) => !known.written.includes(path),
     );
     const settings = guessed.filter((path) => SETTINGS.test(path) || this.#watched.includes(path));
     const files = [...new Set([...certain, ...settings, ...guessed.filter((path) => CODE.test(path))])].slice(0, FILES_MAX);

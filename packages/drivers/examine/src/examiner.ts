@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, createRedactor, type KnownSecret, type Millis, messageOf } from '@reknit/base';
-import { type Instruments, steadyStamp } from '@reknit/diagnosis';
+import { asUnfinished, type Instruments, steadyStamp } from '@reknit/diagnosis';
 import {
   baseFactsOf,
   type CauseFacts,
@@ -108,8 +108,7 @@ const isRelieved = ({ disks, earlier }: CauseFacts): boolean =>
       mount === earlier?.mount && state === 'writable' && !isNearLimit(bytes) && !isNearLimit(inodes),
   );
 
-const flagsOf = ({ isPartial, hidesCrash, hasNewSettings, probe }: CauseFacts): Partial<Examination> => ({
-  ...(isPartial && { isPartial }),
+const flagsOf = ({ hidesCrash, hasNewSettings, probe }: CauseFacts): Partial<Examination> => ({
   ...(hidesCrash && { hidesCrash }),
   ...(hasNewSettings && { hasNewSettings }),
   ...(probe?.outcome === 'bad' && { answersBadly: true }),
@@ -257,11 +256,12 @@ export class Examiner {
       const isOwnEnd = facts.exit !== undefined && run.isEndedByAgent;
       const cause = isOwnEnd ? run.lastCause : findRootCause(facts);
       if (request.caller === undefined) run.lastCause = cause;
+      if (cause !== undefined) recorder.held = { name: cause.name, at: facts.at };
       recorder.standing = inDisk(cause) ?? (isRelieved(facts) ? 'none' : recorder.standing);
       const ruledOut = cause === undefined && facts.state !== 'well' ? ruledOutIn(facts)?.text : undefined;
       const unavailable = collection.unavailable.map((text) => redact(text));
       const errors = facts.state === 'well' && cause === undefined ? recorder.newErrors(facts) : [];
-      return {
+      const examination: Examination = {
         at: facts.at,
         ...(cause && { rootCause: presentable(withSharedKey(cause), redact) }),
         // What a program logs while the agent stops it says nothing about its failure.
@@ -275,8 +275,9 @@ export class Examiner {
         unavailable,
         history: facts.history,
       };
+      return facts.isPartial ? asUnfinished(examination, subject, collection.unfinished) : examination;
     } catch (error) {
-      return { at: this.#stamp(), isPartial: true, unavailable: [`all facts: ${messageOf(error)}`], history: [] };
+      return asUnfinished({ at: this.#stamp(), unavailable: [`all facts: ${messageOf(error)}`], history: [] }, subject);
     }
   }
 

@@ -54,6 +54,8 @@ export interface FileScope {
   readonly habits: Habits;
   readonly mounts: readonly Mount[];
   readonly user: { readonly uid: number; readonly gid?: number | undefined };
+  /** False for a file in its folder that is another program's. */
+  readonly uses: (path: string) => boolean;
   /** The mounts that were nearly full before its failure. */
   readonly fullWhileWell: readonly string[];
   /** Data change all the time, so their changes count only if it cannot parse something at its start. */
@@ -302,7 +304,7 @@ export async function collectChanges(
   const guessed = [
     ...declaredPaths(managed),
     ...paths.flatMap(({ path, isOwn }) => (isOwn ? [path] : [])),
-    ...beside.flat(),
+    ...beside.flat().filter(scope.uses),
   ].filter((path) => DEPLOYED_FILE.test(path) && !scope.habits.written.includes(path) && !basename(path).startsWith('reknit.'));
   const files = [...new Set([...managed.component.config, ...envFiles, resolve(cwd, command), ...guessed])].slice(0, FILES_MAX);
   const written = files.map(async (what) => {
@@ -316,7 +318,7 @@ export async function collectChanges(
 export async function hasNewSettings({ startedAt, readyAt, well }: Run, scope: FileScope): Promise<boolean> {
   const { managed } = scope.view;
   const { cwd, envFiles = [] } = managed.instance;
-  const named = [...declaredPaths(managed), join(cwd, '.env')].filter(
+  const named = [...declaredPaths(managed), ...[join(cwd, '.env')].filter(scope.uses)].filter(
     (path) => SETTINGS_FILE.test(path) && !scope.habits.written.includes(path),
   );
   const files = [...new Set([...managed.component.config, ...envFiles, ...named])].slice(0, FILES_MAX);

@@ -43,6 +43,9 @@ const LEAD_MS_MAX: Millis = 60_000;
 const NEW_ERRORS_MAX = 3;
 export const NEW_ERRORS_MS: Millis = 10 * 60_000;
 
+/** A failure is examined every few seconds, so a cause that is this old belongs to an earlier one. */
+const HELD_MS: Millis = 120_000;
+
 /** The life of one process. */
 export interface Run {
   readonly startedAt: number;
@@ -73,6 +76,8 @@ export class Recorder {
   readonly logs: LogWatch = new LogWatch();
   readonly habits: Habits = new Habits();
   readonly changes: ChangeLog = new ChangeLog();
+  /** The last cause that any examination has found, also one for a caller. */
+  held: { readonly name: string; readonly at: number } | undefined;
   readonly files: EditedFiles = new EditedFiles();
   /** The result of the last search for its files, and the search that is under way. */
   edits: readonly Edit[] = [];
@@ -290,6 +295,10 @@ export class Recorder {
         const span = describeSpan(now - firstAt + SAMPLE_EVERY_MS);
         return `${headline} (${count === 1 ? 'once' : `${count} times`} in the last ${span})`;
       });
+  }
+
+  get heldCause(): string | undefined {
+    return this.held && this.#stamp() - this.held.at < HELD_MS ? this.held.name : undefined;
   }
 
   /** A proxy's connections are too brief to be seen, so its settings are read once in each run. */

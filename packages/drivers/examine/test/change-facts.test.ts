@@ -103,7 +103,7 @@ test("the search finds settings below the directory, but neither the program's d
   const files = new EditedFiles();
   await files.survey(3e12, scope);
   for (const name of ['counts.json', 'flags.json']) write(name, 4e9 + 1);
-  const edits = await files.find(scope, { included: [], foreign: [join(cwd, 'other')] });
+  const edits = await files.find(scope, { included: [], written: [], uses: (path) => !path.includes('/other/') });
   expect(edits.map(({ path }) => relative(cwd, path))).toEqual(['flags.json', 'conf.d/a.conf']);
 });
 

@@ -3,7 +3,8 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
-import { steadyStamp } from '@reknit/diagnosis';
+import { say } from '@reknit/base/codes';
+import { asUnfinished, steadyStamp } from '@reknit/diagnosis';
 import type { ProcessComponent } from '@reknit/kinds';
 import { heartbeatProbe } from '@reknit/linux';
 import type {
@@ -161,13 +162,12 @@ export class OwnedDriver implements ExternalDriver {
       service.living === undefined || request.exit !== undefined
         ? examiner.examine(subject, request)
         : service.refresh().then(() => examiner.examine(subject, request));
-    // The engine repeats a partial examination.
-    const lack = service.awaitsOutput && { isPartial: true as const };
-    return examined.then(({ rootCause, ...found }) => ({
-      ...found,
-      ...lack,
-      ...(rootCause && { rootCause: withOwnerAdvice(rootCause, service.service.kind) }),
-    }));
+    const { awaitsOutput } = service;
+    return examined.then(({ rootCause, ...found }) => {
+      const examination = { ...found, ...(rootCause && { rootCause: withOwnerAdvice(rootCause, service.service.kind) }) };
+      // The engine repeats a partial examination.
+      return awaitsOutput ? asUnfinished(examination, subject, [say('term.its-log')]) : examination;
+    });
   }
 
   // These three are the last guard for the promise that only the owner starts and ends a service.

@@ -62,7 +62,7 @@ export const HISTORY_SAMPLE = v.object({
 
 export const BASE_FACT = v.object({
   ...v.object(CODED).entries,
-  kind: described(described(v.string(), "error, output, change, probe, waiting; a later version may add others"), "`output` is a warning, or a new line that has none of the words of an error."),
+  kind: described(described(v.string(), "error, output, change, probe, waiting, unchecked; a later version may add others"), "`output` is a warning, or a new line that has none of the words of an error. `unchecked` is what the last examination did not get to."),
   subject: described(v.string(), "The instance at which it was seen."),
   at: described(v.number(), "When it was last seen, or when the change was made."),
   text: described(v.string(), "Reknit's own words, such as how often an error has come."),

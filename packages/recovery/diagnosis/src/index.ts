@@ -38,7 +38,8 @@ export {
 } from './diagnose/causes/comparison.js';
 export { isStockPage } from './diagnose/causes/log/bodies.js';
 export { SERVER_ERROR, templateOf } from './diagnose/causes/log/lines.js';
-export { messageIn, withoutTimestamp } from './diagnose/causes/log/prefixes.js';
+export { bareMessageIn, messageIn, withoutTimestamp } from './diagnose/causes/log/prefixes.js';
+export { asUnfinished, isUnchecked, withoutExclusions } from './diagnose/causes/unfinished.js';
 export { firstOfEach, joinFacts, withEarlier } from './diagnose/chain/gather-facts.js';
 export type { ChainEnd } from './diagnose/chain/last-program.js';
 export { explainsLess, isSpecific } from './diagnose/chain/links.js';

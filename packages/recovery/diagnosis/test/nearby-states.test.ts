@@ -21,9 +21,9 @@ const IDLE = { runningShare: 0, runnableShare: 0, isThrottled: false, waits: { l
 const peerAt = (address: string, connections: number) => ({ address, connections, usualConnections: connections, connecting: 0 });
 const causeOf = (facts: Partial<CauseFacts>) => findRootCause({ ...FAILING, ...facts });
 
-test('an error without other evidence has an unknown cause, and lists what was ruled out', () => {
+test('an error without other evidence is quoted, with what was ruled out', () => {
   const cause = causeOf({ errors: logged('error: the ledger is unbalanced'), disks: [FREE] });
-  expect(cause?.summary).toMatch(/the cause is unknown.*the ledger is unbalanced/);
+  expect(cause?.summary).toMatch(/^it logs a new error.*the ledger is unbalanced/);
   expect(cause?.evidence.at(-1)?.text).toBe('ruled out: a full disk');
   expect(cause?.nextStep).not.toMatch(/code|undo/);
 });

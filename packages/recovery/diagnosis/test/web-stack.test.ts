@@ -2,6 +2,7 @@
 import { say } from '@reknit/base/codes';
 import { describe, expect, test } from 'vitest';
 import {
+  baseFactsOf,
   type CauseFacts,
   errorBlocksIn,
   findRootCause,
@@ -73,7 +74,10 @@ function trace(stack: Stack, origin: Name = 'front') {
         absence: say('instance.stopped', { by: 'Ada' }),
       };
     const facts = { ...factsOf(name, calls[name]), ...given };
-    return { ...testimonyOf({ rootCause: findRootCause(facts), outlook: outlookOf(facts) }, place, places)!, takesTrial: true };
+    return {
+      ...testimonyOf({ rootCause: findRootCause(facts), outlook: outlookOf(facts), facts: baseFactsOf(facts) }, place, places)!,
+      takesTrial: true,
+    };
   };
   const place = places.find(({ component }) => component === origin)!;
   return traceFailure({ ...testify(place), place }, NOW - ONSET, { places, ask: async (each) => testify(each) });
@@ -211,5 +215,47 @@ describe('nginx is not blamed for the errors that a restart of the application l
 
   test('if the application listens again, and nginx passes its status 500 on', () => {
     expect(findRootCause({ ...factsOf('front', ['app']), errors: logged(REFUSED, NOW - 8000, NOW - 5000) })).toBeUndefined();
+  });
+});
+
+describe('an error that the database logs and its caller repeats', () => {
+  const CRASHED = "Table './shop/orders' is marked as crashed and should be repaired";
+  const db = { errors: logged(`2030-01-31  9:05:00 31 [ERROR] mariadbd: ${CRASHED}`) };
+  const ROOT = `db-1: it fails the requests of app: ${CRASHED}`;
+  const NO_CALLS = { peers: [], dependencies: [], traffic: undefined };
+
+  test.each([
+    ['a driver', `pymysql.err.OperationalError: (145, "${CRASHED}")`],
+    ['other names', "error: the query has failed: Table 'orders' is marked as crashed and should be repaired"],
+  ])("is the cause in the server's words, also with %s around it", async (_, line) => {
+    const { cause } = await trace({ app: { errors: logged(line) }, db });
+    expect([cause?.summary, cause?.chain?.map(({ component }) => component)]).toEqual([ROOT, ['front', 'app', 'db']]);
+  });
+
+  test('is found if only the proxy has logged it for the application', async () => {
+    const line = `[error] 7#7: *4 FastCGI sent in stderr: "PHP message: PHP Fatal error:  Uncaught mysqli_sql_exception: ${CRASHED}" ${UPSTREAM}`;
+    expect((await trace({ front: { errors: logged(line) }, db })).cause?.summary).toBe(ROOT);
+  });
+
+  test('leads to a database that the caller was never seen to call, and another error does not', async () => {
+    const rootFor = async (line: string) =>
+      (await trace({ blog: { ...FAILS, ...NO_CALLS, errors: logged(line) }, db }, 'blog')).cause?.chain?.at(-1)?.component;
+    expect([await rootFor(`error: ${CRASHED}`), await rootFor('error: the table of prices should be loaded')]).toEqual([
+      'db',
+      undefined,
+    ]);
+  });
+
+  test('stays with the caller if the server only rejects its statement', async () => {
+    const error = 'no partition of relation "events" found for row';
+    const { cause } = await trace({ app: { errors: logged(`error: ${error}`) }, db: { errors: logged(`[7] ERROR:  ${error}`) } });
+    expect(cause?.summary).toBe(`app-1: db rejects its statements: ${error}`);
+  });
+
+  test('is not taken from the two ends of a broken connection', async () => {
+    const isRoot = async (line: string) =>
+      (await trace({ app: { errors: logged(line) }, db: { errors: logged(line) } })).cause?.summary.startsWith('db-1') ?? false;
+    expect(await isRoot('error: could not receive data: Connection reset by peer')).toBe(false);
+    expect(await isRoot('error: could not receive data: the page is torn')).toBe(true);
   });
 });

@@ -2,7 +2,7 @@
 // start or a failover never waits for it. A subject is examined from its first failed probes on, which is well before its verdict.
 // One that only fails its clients is examined too, but no repair hears what is found.
 import { type Millis, messageOf } from '@reknit/base';
-import { explainsLess, isSpecific, joinFacts, withEarlier } from '@reknit/diagnosis';
+import { asUnfinished, explainsLess, isSpecific, joinFacts, withEarlier, withoutExclusions } from '@reknit/diagnosis';
 import type { Question } from '@reknit/diagnosis/causes';
 import type { BaseFact, Chain, ClientsFailed, Complaint, Examination, ExaminationRequest, RootCause } from '@reknit/model';
 import { isFailingProbe, sameProcess } from '@reknit/model';
@@ -167,7 +167,7 @@ export class Examiner implements Examinations {
     const isUnfinished = told.isPartial && hasEnded && repeats < REPEATS_MAX;
     failure.unfinished = isUnfinished ? { end, repeats } : undefined;
     const kept = unrefutedCause(failure, told, topic.name);
-    const examination = kept === undefined ? told : { ...told, rootCause: kept };
+    const examination = kept === undefined ? told : { ...told, rootCause: withoutExclusions(kept) };
     if (kept === undefined) failure.found = { at: told.at, topic: topic.name };
     failure.answered = number;
     failure.latest = examination;
@@ -351,7 +351,8 @@ export class Examiner implements Examinations {
     const answer = askDriver(host, subject, request);
     if (answer === undefined) return undefined;
     return new Promise((resolve) => {
-      const giveUp = (reason: string): void => resolve({ at: host.stamp(), isPartial: true, unavailable: [reason], history: [] });
+      const giveUp = (reason: string): void =>
+        resolve(asUnfinished({ at: host.stamp(), unavailable: [reason], history: [] }, subject));
       const deadline = host.runtime.clock.after(EXAMINATION_MS_MAX, () => giveUp('the examination has timed out'));
       void answer.then(resolve, () => giveUp('the examination has failed')).then(() => deadline.cancel());
     });

@@ -191,7 +191,7 @@ export class Tracer implements Tracing {
       return { signs: { state: 'passing', clues: [], isWaiting: false }, leads: await this.#usersOf(place) };
     const onset = host.stamp() - question.agoMs;
     const examination = await examine(question);
-    const { problem = say('term.link-failing') } = place.report;
+    const { problem = say(examination?.isPartial ? 'term.unfinished' : 'term.link-failing') } = place.report;
     const testimony = examination && testimonyOf(examination, place, this.#places());
     if (testimony !== undefined)
       return { ...testimony, takesTrial: host.complaints?.takesTrial(place.subject, host.stamp() - onset) };

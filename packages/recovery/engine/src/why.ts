@@ -259,6 +259,7 @@ function describeDoubts(
       [...showing('probe'), ...notices.flatMap(({ subject, isWeak }) => (isWeak ? [] : subject))],
       `there are signs of trouble, but ${UNDETECTED}`,
     ],
+    [showing('unchecked'), `the examination did not finish, and ${UNDETECTED}`],
   ];
   return doubts.flatMap(([names, text], at) => {
     const untold = new Set(names.filter((name) => doubts.slice(0, at).every(([earlier]) => !earlier.includes(name))));

@@ -24,6 +24,10 @@ export interface AccountRow extends Said {
 
 const isLogged = ({ kind }: BaseFact): boolean => kind === 'error' || kind === 'output';
 
+/** Whatever a program says of its failure may tell the cause, so Reknit does not call that unknown above it. */
+export const tellsOfFailure = (facts: readonly BaseFact[] = []): boolean =>
+  facts.some(({ quote, isCalm }) => quote !== undefined && !isCalm);
+
 /** @param rowsMax further evidence and further facts are left out above this number. By default only the latter are. */
 export function accountRows(account: Recorded, now: number, rowsMax?: number): readonly AccountRow[] {
   const { rootCause, facts = [] } = account;
@@ -66,7 +70,16 @@ function leadingFacts(facts: readonly BaseFact[]): readonly BaseFact[] {
     ({ code, values, subject }) => `${code} ${values?.session ?? values?.holder ?? subject}`,
   );
   const old = ceased ?? (logged.length + waiting.length > 0 ? undefined : facts.find(isLogged));
-  const leading = [...firsts, second, ofKind('probe')[0], ...waiting.slice(0, WAITING_MAX), first, latest, old];
+  const leading = [
+    ...firsts,
+    second,
+    ofKind('probe')[0],
+    ...waiting.slice(0, WAITING_MAX),
+    first,
+    latest,
+    old,
+    ofKind('unchecked')[0],
+  ];
   return [...new Set(leading.filter((each) => each !== undefined))];
 }
 
@@ -92,7 +105,7 @@ export function sayAbout(fact: BaseFact, now: number, { rootCause, facts = [] }:
     return now - fact.at > PRESENT_MS || (fact.isCalm && isLogged(fact)) ? say('fact.seen', { fact: own, age }) : own;
   const isTroubled =
     (rootCause ?? fact.isBlamed) !== undefined ||
-    facts.some(({ kind, isCalm }) => kind !== 'change' && kind !== 'output' && !isCalm);
+    facts.some(({ kind, isCalm }) => !['change', 'output', 'unchecked'].includes(kind) && !isCalm);
   const isLinked = fact.isBlamed || isBlamed(fact, rootCause) || isInError(fact, facts);
   return say(isTroubled && !isLinked ? 'fact.unblamed' : 'evidence.change', { change: own, age });
 }

@@ -1,5 +1,5 @@
 export { type Account, accountOf, type Recorded } from './account.js';
-export { type AccountRow, accountRows, sayAbout } from './account-rows.js';
+export { type AccountRow, accountRows, sayAbout, tellsOfFailure } from './account-rows.js';
 export { describeBriefly } from './brief.js';
 export { restsOnOldError } from './conditions/ceased-errors.js';
 export { calleesOf } from './conditions/changes.js';

@@ -357,3 +357,21 @@ test('the texts of a page use only the values that their codes have', () => {
   for (const [code, text] of [...Object.entries(SHORT_TEXTS), ...Object.entries(BRIEF_TEXTS), ...Object.entries(STEPS)])
     for (const name of text.match(/\{\w+\}/g) ?? []) expect(TEXTS[code], code).toContain(name);
 });
+
+test("the first line keeps the beginning of a server's words if they are too long for it", () => {
+  const words = `Table './shop/orders' is marked as crashed and last (automatic?) repair failed, ${'and so on '.repeat(9)}`;
+  const repeated = say('cause.chain', {
+    instance: 'db-1',
+    cause: say('cause.new-error.repeated', { caller: 'api', error: words }),
+  });
+  const [first] = linesOf({ rootCause: cause(repeated, say('fix.new-error'), { name: 'new-error', confidence: 'likely' }) });
+  expect(first).toMatch(/^shop is down: db-1: it logs "Table '.\/shop\/orders' is marked as crashed .*…" \(likely\)$/);
+});
+
+test('a page says what the examination has missed, unless the cause is confirmed', () => {
+  const facts: BaseFact[] = [
+    { kind: 'unchecked', subject: 'shop-1', at: AT, ...say('fact.unchecked', { parts: [say('term.its-files')] }) },
+  ];
+  expect(rowsOf('Reknit', { facts })).toEqual(['could not check its files and disks']);
+  expect(rowsOf('Reknit', { facts, rootCause: cause(say('cause.deadlock'), say('fix.deadlock')) })).toEqual([]);
+});

@@ -4,8 +4,8 @@ import type { Coded } from '@reknit/base/codes';
 import type { OpenSet } from './report-fields.js';
 
 export interface BaseFact extends Coded {
-  /** `output` is a warning, or a new line that has none of the words of an error. */
-  readonly kind: OpenSet<'error' | 'output' | 'change' | 'probe' | 'waiting'>;
+  /** `output` is a warning, or a new line that has none of the words of an error. `unchecked` is what the last examination did not get to. */
+  readonly kind: OpenSet<'error' | 'output' | 'change' | 'probe' | 'waiting' | 'unchecked'>;
   /** The instance at which it was seen. */
   readonly subject: string;
   /** When it was last seen, or when the change was made. */

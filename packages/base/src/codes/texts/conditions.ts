@@ -122,7 +122,7 @@ export const CONDITIONS = {
   'detector.no-metric': 'a detector has no reading of {metric}: {reason}; check the program, or correct  detect',
   'detector.no-output': 'a detector cannot match its output, because that is not logged; name a file in  detect',
   'detector.slow-pattern': 'a detector has given up the pattern {pattern}, which is too slow; simplify it',
-  'component.worse-caller': 'it passes its own probes, but its caller {caller} suffers: {finding}',
+  'component.worse-caller': 'it runs, but its caller {caller} suffers: {finding}',
   'component.fails-callers': 'it runs, but makes {callers} fail',
   'component.finished': 'it has finished',
   'component.logs-errors': '{reason}',

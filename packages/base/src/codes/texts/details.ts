@@ -14,6 +14,7 @@ export const DETAILS = {
   'check.probe-fails': 'its health probe says: {health}',
   'check.probes': 'its probes pass',
   'check.redundancy': '{count} of {all} members up, lag zero',
+  'check.unprobed': 'it has no probe to ask',
   'check.soak': '{ms} ms without recurrence',
   'detected.found-dead': '{subject}: exited while no agent was running',
   'detected.gone': '{subject}: pid {pid} is gone: {exit}',

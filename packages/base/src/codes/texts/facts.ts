@@ -25,6 +25,8 @@ export const FACTS = {
   'fact.rollback': 'the rollback of {components} in revision {revision}',
   'fact.seen': '{fact}, last seen {age} ago',
   'fact.unblamed': '{change} was {age} ago (no link to it is known)',
+  'fact.unchecked': 'the examination did not finish, and has not checked {parts}',
+  'fact.unexamined': 'the examination did not finish, and has checked nothing',
   'fact.unquoted': 'a new error, whose text is left out',
   'fact.with-quote': '{about}: {quote}',
 } as const;

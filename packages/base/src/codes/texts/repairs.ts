@@ -52,7 +52,7 @@ export const REPAIRS = {
   'restraint.other-declaration':
     '{subject} is declared differently than on {host}; apply the same file there with  {command} , or accept the difference there with  reknit resume {subject}',
   'restraint.other-repair': 'the repair of {subject} ({fault}) comes first',
-  'restraint.offered': 'it passes its probes, but {caller} may fail because of it: its restart waits for an approval, {command}',
+  'restraint.offered': 'it runs, but {caller} may fail because of it: its restart waits for an approval, {command}',
   'restraint.outside-cause': 'a restart would not remove the cause, so it is left running',
   'restraint.passive': 'mode passive: it would need an approval',
   'restraint.paused': 'healing of {subject} is paused by {by}{left}: only observing',

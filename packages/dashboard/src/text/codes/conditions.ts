@@ -115,7 +115,7 @@ export const CONDITIONS = {
   'detector.no-metric': '检测器读不到 {metric}：{reason}；请检查程序，或修正  detect',
   'detector.no-output': '它的输出没有写入日志，检测器无法匹配；请在  detect  中指定文件',
   'detector.slow-pattern': '模式 {pattern} 太慢，检测器已将其停用；请简化它',
-  'component.worse-caller': '自身探针正常，但调用方 {caller} 受到影响：{finding}',
+  'component.worse-caller': '它在运行，但调用方 {caller} 受到影响：{finding}',
   'component.fails-callers': '它在运行，但导致 {callers} 故障',
   'component.finished': '已完成',
   'component.more': '另有 {count} 个',

@@ -13,6 +13,7 @@ export const DETAILS = {
   'check.probe-fails': '健康探测结果：{health}',
   'check.probes': '探测已通过',
   'check.redundancy': '{all} 个成员中 {count} 个在运行，没有落后',
+  'check.unprobed': '它没有可询问的探测',
   'check.soak': '{ms} 毫秒内未复发',
   'detected.found-dead': '{subject}: 在 Agent 未运行期间退出',
   'detected.gone': '{subject}: 进程 {pid} 已退出：{exit}',

@@ -25,6 +25,8 @@ export const FACTS = {
   'fact.rollback': '修订 {revision} 回滚 {components}',
   'fact.seen': '{fact}，最后一次见于 {age} 前',
   'fact.unblamed': '{age} 前{change}（未发现与之有关联）',
+  'fact.unchecked': '检查没有完成，未检查{parts}',
+  'fact.unexamined': '检查没有完成，未得到任何结果',
   'fact.unquoted': '一个新错误，其文本已省略',
   'fact.with-quote': '{about}：{quote}',
 } as const;

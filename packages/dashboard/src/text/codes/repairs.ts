@@ -47,7 +47,7 @@ export const REPAIRS = {
   'restraint.other-declaration':
     '{subject} 的声明与 {host} 上的不同；请在那里用  {command}  应用同一文件，或用  reknit resume {subject}  接受差异',
   'restraint.other-repair': '先修复 {subject}（{fault}）',
-  'restraint.offered': '它的探针通过，但 {caller} 可能因它而失败：它的重启正在等待批准，{command}',
+  'restraint.offered': '它在运行，但 {caller} 可能因它而失败：它的重启正在等待批准，{command}',
   'restraint.outside-cause': '重启无法消除原因，因此保持运行',
   'restraint.passive': '被动模式：需要批准',
   'restraint.paused': '{subject} 的自愈已被 {by} 暂停{left}：只观察',

@@ -2,7 +2,7 @@
 
 import { assert } from '@reknit/base';
 import { codeAndValues, joined, means, said, say, textOf, type Wording } from '@reknit/base/codes';
-import { diagnose, explain, explainsLess, isSpecific, joinFacts } from '@reknit/diagnosis';
+import { diagnose, explain, explainsLess, isSpecific, isUnchecked, joinFacts } from '@reknit/diagnosis';
 import type { Action, Answer, BaseFact, Check, Diagnosis, Examination, ExitStatus, Foresight, RootCause } from '@reknit/model';
 import {
   type Amendment,
@@ -154,11 +154,14 @@ export function examined(step: Step, id: string, { rootCause, history, unavailab
 export function observed(step: Step, id: string, seen: readonly BaseFact[]): void {
   const incident = step.open ?? step.handedOver;
   if (incident?.id !== id || (isPlannedChange(incident) && step.memory.exits.length === 0)) return;
-  const { facts: known = [] } = incident;
+  const known = incident.facts?.filter((each) => !isUnchecked(each)) ?? [];
   const telling = seen.filter(({ kind, isCalm }) => kind !== 'probe' || !isCalm);
-  const news = telling.filter(({ kind, subject }) => !known.some((each) => each.kind === kind && each.subject === subject));
+  const news = telling.filter(
+    (fact) => !isUnchecked(fact) && !known.some(({ kind, subject }) => kind === fact.kind && subject === fact.subject),
+  );
   const kinds = [...new Set(news.map(({ kind }) => kind))].join(', ');
-  if (telling.length > 0) change(step, { facts: joinFacts(telling, known) }, kinds === '' ? undefined : `facts saved: ${kinds}`);
+  if (telling.length > 0 || incident.facts?.some(isUnchecked))
+    change(step, { facts: joinFacts(telling, known) }, kinds === '' ? undefined : `facts saved: ${kinds}`);
 }
 
 /** The program is well again beside the service that was blamed, so it did not need that. */

@@ -86,7 +86,7 @@ function correctAccount(review: Review, open: OpenPage): Doubt {
     .map(({ about, turn }): FurtherPage => (about === 'finding' && better ? better : { ...present, turn, isCorrection: true }));
   for (const further of [...(better === undefined || isHasty ? [] : [better]), ...due]) {
     const { rootCause } = further;
-    if (rootCause && isAboutCondition(incident) && !isFinal(incident) && isBetterCause(rootCause, incident.rootCause))
+    if (rootCause && isAboutCondition(incident) && !isFinal(incident) && isBetterCause(rootCause, incident.rootCause, lead))
       review.incidentChanges.push({ kind: 'root-cause', id: incident.id, rootCause });
     if (incident.acknowledged === undefined && follow(review, open, further)) break;
   }
@@ -99,11 +99,11 @@ function isToldByCallee({ input: { conditions }, memory }: Review, lead: HealthC
   return memory.open.some(({ isOutage, conditions: [id] }) => isOutage && callees.some((each) => each.id === id));
 }
 
-function betterCauseOf(review: Review, { page, incident }: OpenPage, present: Account): FurtherPage | undefined {
+function betterCauseOf(review: Review, { page, incident, lead }: OpenPage, present: Account): FurtherPage | undefined {
   // The record keeps its best cause, which may be the very one that a correction has replaced.
   const isRecordCurrent = !isAboutCondition(incident) && !isFinal(incident) && !page.isCorrection;
   const { rootCause } = isRecordCurrent ? accountOf(incident, review.input.conditions) : present;
-  if (rootCause === undefined || !isBetterCause(rootCause, page.rootCause)) return undefined;
+  if (rootCause === undefined || !isBetterCause(rootCause, page.rootCause, lead)) return undefined;
   if (isMereError(rootCause) && hasToldErrors(page, { ...present, rootCause }, review.input.wall)) return undefined;
   const turn = `${rootCause.confidence}-${rootCause.change === undefined ? 'cause' : 'change'}`;
   const isCorrection = page.rootCause !== undefined && page.rootCause.name !== rootCause.name && !isMereError(page.rootCause);
@@ -121,9 +121,12 @@ function hasToldErrors(page: Page, account: Account, wall: number): boolean {
   return first !== undefined && quotedErrors(page, page.at).some((each) => isSameError(each, first));
 }
 
-function isBetterCause(cause: RootCause, told: RootCause | undefined): boolean {
+function isBetterCause(cause: RootCause, told: RootCause | undefined, lead: HealthCondition): boolean {
   if (told === undefined || (cause.change !== undefined && told.change === undefined)) return true;
   if (told.name === cause.name || (isSpecific(told) && isMereError(cause))) return false;
+  // Another guess about the same program is no better. If it lasts, it is sent as a correction.
+  const rootOf = ({ chain }: RootCause): string => chain?.at(-1)?.component ?? lead.name;
+  if (isSpecific(told) && cause.confidence !== 'confirmed' && rootOf(told) === rootOf(cause)) return false;
   // The page stands for the whole chain, so it must name what is found there.
   if (cause.chain !== undefined && (cause.chain.at(-1)?.component !== told.chain?.at(-1)?.component || isSpecific(cause)))
     return true;

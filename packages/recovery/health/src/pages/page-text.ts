@@ -10,12 +10,19 @@
 // Each fact stands once, and `why` has what does not fit. The formats of the channels only escape this text. Pure.
 import { isoTime, type Millis } from '@reknit/base';
 import { type Coded, codeAndValues, means } from '@reknit/base/codes';
-import { messageIn } from '@reknit/diagnosis';
+import { bareMessageIn, messageIn } from '@reknit/diagnosis';
 import type { RootCause } from '@reknit/model';
 import { describeAge, describeChoice, isAboutCondition, namesIn } from '@reknit/model';
 import { type ConditionKind, describeState, isIdOfMachine, isOfMachine, nounOf, reasonIn } from '../conditions/condition.js';
 import { BEHIND_PROXY, type Clause, clausesOf, named, shortTextOf, withRole } from './wording/clauses.js';
-import { describeError, describeOtherFacts, describeProbe, quotedErrors, restsOnCeasedError } from './wording/facts.js';
+import {
+  describeError,
+  describeOtherFacts,
+  describeProbe,
+  describeUnchecked,
+  quotedErrors,
+  restsOnCeasedError,
+} from './wording/facts.js';
 import { type HeadlineParts, headlineOf, nameOfChange } from './wording/headline.js';
 import { holdOf } from './wording/holds.js';
 import { fitting, laidOut, QUOTE_MAX, ROW_MAX, type Row, withRow } from './wording/layout.js';
@@ -160,13 +167,25 @@ function shortestFormOf({ name, chain = [] }: RootCause, owner: string | undefin
   return `${name.replaceAll('-', ' ')}${end === undefined ? '' : `, traced to ${end}`}`;
 }
 
-function rootOfError(clause: Clause, story: Story): Pick<Root, 'root' | 'summary' | 'isQuoted'> {
+function rootOfError(clause: Clause, story: Story): Pick<Root, 'root' | 'summary' | 'excerpt' | 'isQuoted'> {
   const { code, values } = clause;
   const summary = 'it logs a new error';
   // The values of a very long cause are lost, and the row `log` may quote an error that has taken the place of this one.
   const isLost = values === undefined && code !== undefined && quotedErrors(story).length > 0;
   if (isLost || (values?.error !== undefined && restsOnCeasedError(story, story.at))) return { root: { text: summary } };
-  return { root: values?.error === undefined ? clause : { text: `a new error: ${values.error}` }, summary, isQuoted: true };
+  const common = { summary, isQuoted: true } as const;
+  if (values?.error === undefined) return { ...common, root: clause };
+  const error = `${values.error}`;
+  if (code === 'cause.new-error.repeated') return { ...common, root: clause, excerpt: { words: error } };
+  if (code === 'cause.new-error.rejected')
+    return {
+      ...common,
+      root: clause,
+      excerpt: { lead: shortTextOf({ code, values: { ...values, error: '' } })?.trim(), words: error },
+    };
+  const [line] = quotedErrors(story, story.at)[0]?.quote ?? [];
+  const excerpt = line === undefined ? undefined : { words: bareMessageIn(line) };
+  return { ...common, root: { text: `a new error: ${error}` }, excerpt };
 }
 
 /** The chain knows which instance stands behind the proxy that has relayed an error. */
@@ -212,7 +231,7 @@ function handlingOf(story: Story, told: Clause | undefined): string | undefined 
   );
   const done =
     restarts === 0 ? undefined : `has restarted ${incident?.subject} ${['once', 'twice'][restarts - 1] ?? `${restarts} times`}`;
-  return fitting([done, holdOf(story)?.text, ...[...held, ...repairs].map(named)], QUOTE_MAX);
+  return fitting([done, holdOf(story)?.text, ...[...held, ...repairs].map(named), describeUnchecked(story)], QUOTE_MAX);
 }
 
 function planOf({ kind, incident, at }: Story): readonly Row[] {

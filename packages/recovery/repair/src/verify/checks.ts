@@ -40,7 +40,8 @@ export async function checkIdentity({ driver, subject, boot, callTimeoutMs }: Ch
 
 export async function checkProbe({ driver, subject, callTimeoutMs }: CheckContext): Promise<Answer> {
   const { health } = (await driver.probe?.(subject, callTimeoutMs)) ?? { health: 'not-tried' };
-  return health === 'good' || health === 'not-tried' ? good(say('check.probes')) : wait(say('check.probe-fails', { health }));
+  if (health === 'not-tried') return good(say('check.unprobed'));
+  return health === 'good' ? good(say('check.probes')) : wait(say('check.probe-fails', { health }));
 }
 
 /** Its own verification may take longer than a call: it reads what it likes. */

@@ -23,6 +23,8 @@ export interface CauseEntry {
    * confirmed, and has positive proof that this is safe.
    */
   readonly name: NameIn<MessageCode>;
+  /** It takes the place of that step for a stock server such as nginx, if that step is about the program's code. */
+  readonly serverStep?: Extract<MessageCode, `fix.${string}.server`>;
   /** Of two findings with equal support the lower number wins, so a cause stands before those that it brings about. */
   readonly precedence: number;
   /** The English of its codes, as plain strings. `npm run docs` adds them to the table that `say` and the dashboard read. */

@@ -370,6 +370,8 @@ export interface CauseFacts {
   readonly startedAt?: number;
   /** When it last passed its probes, with this process or an earlier one. */
   readonly wellUntil?: number | undefined;
+  /** The name of the cause that was found for it in the last minutes. */
+  readonly heldCause?: string | undefined;
   /** The cause that was last confirmed for it, if that lay in a disk. */
   readonly earlier?: { readonly name: string; readonly mount: string } | undefined;
   readonly clockOffsetMs?: number | undefined;

@@ -1,7 +1,7 @@
 // Asks every entry of the catalogue, and chooses the finding with the best support.
 
 import { printable } from '@reknit/base';
-import { cleaned, codeAndValues, say, TEXTS } from '@reknit/base/codes';
+import { cleaned, codeAndValues, type Message, say, TEXTS } from '@reknit/base/codes';
 import type { CauseEvidence, ReportedCause, RootCause } from '@reknit/model';
 import { describeExit } from '@reknit/model';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
@@ -28,6 +28,8 @@ import { ENTRIES } from './entries.js';
 import type { CauseFacts, LoggedError } from './facts.js';
 import { asSeenByWriter, isRelayed } from './log/relayed.js';
 import { wasSurvived, withRelevantErrors } from './log/relevance.js';
+import { serverAnswerIn } from './log/server-answers.js';
+import { isOfDatabase, protocolOf } from './protocols.js';
 import { ruledOutIn } from './ruled-out.js';
 
 export const CAUSES: readonly (CauseEntry & { readonly nextStep: string })[] = ENTRIES.map((entry) => ({
@@ -65,11 +67,22 @@ export function findBest(collected: CauseFacts): Candidate | undefined {
   const facts = withRelevantErrors(collected);
   const all = ENTRIES.flatMap((entry) => candidatesOf(entry, facts));
   return all
+    .filter((each) => !yieldsToHeld(all, each, facts))
     .map((each) => inViewOf(all, each, facts))
     .map(withRelayedError)
     .filter((each) => !facts.isPartial || standsWithoutTheRest(each, facts))
     .sort((a, b) => rankOf(b, facts) - rankOf(a, facts))[0];
 }
+
+/**
+ * Only better evidence replaces a cause. The load of a host comes and goes, and may be an effect of the failure, so it does not take
+ * the place of a cause that is still observed as well as before.
+ */
+const yieldsToHeld = (all: readonly Candidate[], { entry, finding, error }: Candidate, { heldCause }: CauseFacts): boolean =>
+  entry.location === 'host' &&
+  finding.support === 'observed' &&
+  error === undefined &&
+  all.some((each) => each.entry.name === heldCause && each.entry.location !== 'host' && each.finding.support === 'observed');
 
 /** Whatever such an error tells, it has happened in the application. */
 function withRelayedError(candidate: Candidate): Candidate {
@@ -127,6 +140,7 @@ function isRelevant({ entry, finding: { support }, error }: Candidate, facts: Ca
   const isAboutPeer = entry.location === 'dependency' && !REFUSALS.includes(entry);
   if (error !== undefined && isAboutPeer && isIncidental(error, facts)) return false;
   if (error !== undefined && support !== 'confirmed' && entry !== newError && wasSurvived(error, facts)) return false;
+  if (error !== undefined && support !== 'confirmed' && isOfServer(entry, error)) return false;
   if (facts.state === 'well') return support === 'confirmed';
   if (facts.caller === undefined || support === 'confirmed' || (facts.probe?.outcome ?? 'good') !== 'good') return true;
   // The caller was still well when this error ceased.
@@ -136,6 +150,13 @@ function isRelevant({ entry, finding: { support }, error }: Candidate, facts: Ca
     ? [dependencySlow, overloaded, diskFull, inodesExhausted].includes(entry)
     : !says(error, CLIENT_LEFT);
 }
+
+/** A database that lacks memory or a file says so to its client, which lacks neither. */
+const isOfServer = (entry: CauseEntry, error: LoggedError): boolean =>
+  entry.location !== 'dependency' &&
+  ![...REFUSALS, newError].includes(entry) &&
+  !says(error, LACKS_PRIVILEGE) &&
+  serverAnswerIn(error) !== undefined;
 
 /** The probe passed in spite of this error, so it probably fails for another reason. */
 export function wasTolerated(error: LoggedError | undefined, facts: CauseFacts): boolean {
@@ -207,8 +228,14 @@ function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number
   return rank - (isOutlived ? 2 : 0) - (isWarning(error) || (isPassed && finding.support === 'said') ? 1 : 0);
 }
 
+/** The operator of a proxy or a database has not written its code. An error that it relays is the application's. */
+function generalStepOf({ name, serverStep }: CauseEntry, error: LoggedError | undefined, facts: CauseFacts): Message {
+  const isServer = facts.isProxy || facts.isDatabase || isOfDatabase(protocolOf({ programs: facts.programs, addresses: [] }));
+  return say((isServer && !(error && isRelayed(error)) ? serverStep : undefined) ?? `fix.${name}`);
+}
+
 function describe({ entry, finding, error }: Candidate, facts: CauseFacts): RootCause {
-  const { blamed, location = entry.location, nextStep = say(`fix.${entry.name}`) } = finding;
+  const { blamed, location = entry.location, nextStep = generalStepOf(entry, error, facts) } = finding;
   const line = error && [error.headline, ...error.lines].find((each) => entry.clue?.test(each));
   const callsNobody = facts.peers.length === 0 || facts.dependencies.some(({ relation }) => relation === 'self');
   const isAboutClient = REFUSALS.includes(entry) || (error !== undefined && says(error, LACKS_PRIVILEGE));

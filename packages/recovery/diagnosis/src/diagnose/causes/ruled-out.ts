@@ -10,7 +10,7 @@ import type { CauseFacts } from './facts.js';
 /** The program may have met a limit that was not measured, or only for a moment. So what its log asserts is never ruled out. */
 export function ruledOutIn(facts: CauseFacts): Message | undefined {
   const { disks, otherFullDisks = [], process, host, peers, clients, clockOffsetMs, errors, waiting } = facts;
-  if (facts.isLogUnread) return undefined;
+  if (facts.isPartial) return undefined;
   const checks = [
     [
       'disks',
@@ -25,7 +25,8 @@ export function ruledOutIn(facts: CauseFacts): Message | undefined {
       process && host?.memory && !isNearLimit(host.memory) && !isNearLimit(process.memory) && !process.memoryKills?.count,
     ],
     ['descriptors', [descriptorsExhausted], process?.descriptors && !isNearLimit(process.descriptors)],
-    ['queue', [poolExhausted], clients?.queued === 0],
+    // The sockets of a process that the agent may not inspect look empty.
+    ['queue', [poolExhausted], process?.descriptors && clients?.queued === 0],
     [
       'peers',
       [dependencyDown, dependencySlow, nameNotResolved],

@@ -8,10 +8,14 @@ const LINES_MAX = 3;
 
 export const TIMEOUT: RegExp = /\bE(?:SOCKET)?TIMEDOUT\b|timed out|timeout(?:error|exception|\b(?![=:] ?\d))|deadline.exceeded/i;
 
+/** It captures the setting of PHP-FPM or Apache. */
+export const WORKER_LIMIT: RegExp = /reached ((?:pm\.)?max_children|MaxRequestWorkers)/;
+
 export const FULL_POOL: RegExp = anyOf(
   /\bpool\b.{0,60}(?:exhausted|\bfull|is empty|timed? ?out|limit)|(?:timed? ?out|exhausted).{0,60}\bpool\b|QueuePool limit|Pool(?:Timeout|Error)/,
   /connection is not available|(?:acquir\w+|obtain|get|waiting for) (?:an? )?(?:free |idle |JDBC )?connection|RejectedExecution/,
-  /worker_connections are not enough|reached (?:pm\.)?(?:max_children|MaxRequestWorkers)/,
+  /worker_connections are not enough/,
+  WORKER_LIMIT,
 );
 
 /** This limit counts the connections of clients too, which may be meant to stay open. */

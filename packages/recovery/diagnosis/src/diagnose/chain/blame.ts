@@ -4,7 +4,7 @@ import { codeAndValues, joined, type Message, type Said, say } from '@reknit/bas
 import type { CauseEvidence, RootCause } from '@reknit/model';
 import { isFilePath } from '@reknit/model';
 import { describeSpan, explanationOf, system } from '../causes/cause-entry.js';
-import { isSpecific, likely, nameOf, type Witness } from './links.js';
+import { isInServersWords, isSpecific, likely, nameOf, type Witness } from './links.js';
 import { overrules, type Scene, type Suspect } from './suspects.js';
 
 const RIVALS_MAX = 2;
@@ -30,7 +30,8 @@ export function mechanismBeside(suspect: Suspect, scene: Scene): RootCause {
   }
   const error = cause.name === 'new-error' ? cause.values?.error : undefined;
   if (typeof error !== 'string') return cause;
-  const told = explanationOf({ summary: say('cause.new-error', { error }), nextStep: say('fix.new-error') });
+  const summary = isInServersWords(cause) ? { text: cause.summary, ...codeAndValues(cause) } : say('cause.new-error', { error });
+  const told = explanationOf({ summary, nextStep: say('fix.new-error') });
   return { ...cause, ...told, location: 'deployment', restartCures: false };
 }
 

@@ -4,6 +4,7 @@ import type { BaseFact } from '@reknit/model';
 import { SUSPECTED_MS } from '@reknit/model';
 import { CURRENT_MS } from '../causes/cause-entry.js';
 import { templateOf } from '../causes/log/lines.js';
+import { isUnchecked } from '../causes/unfinished.js';
 
 /** A restart destroys the evidence, and the next process may take this long to meet the fault again. */
 const KEPT_MS: Millis = 10 * 60_000;
@@ -35,7 +36,7 @@ export function withEarlier(
   earlier: readonly BaseFact[] | undefined,
   now: number,
 ): readonly BaseFact[] {
-  const kept = earlier?.filter(({ kind, at }) => kind === 'change' || now - at < KEPT_MS) ?? [];
+  const kept = earlier?.filter((fact) => !isUnchecked(fact) && (fact.kind === 'change' || now - fact.at < KEPT_MS)) ?? [];
   return joinFacts(fresh, kept).map((fact) => {
     const before = kept.find((each) => each.requests !== undefined && topicOfFact(each) === topicOfFact(fact))?.requests;
     if (before === undefined) return fact;

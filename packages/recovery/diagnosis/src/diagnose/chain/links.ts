@@ -1,7 +1,7 @@
 // Decides whether the failure of a caller and what its callee shows belong together. A link needs evidence at both ends, and
 // an onset that fits.
 import type { Millis } from '@reknit/base';
-import { type Message, say } from '@reknit/base/codes';
+import { type Message, means, say } from '@reknit/base/codes';
 import type { RootCause } from '@reknit/model';
 import { explanationOf } from '../causes/cause-entry.js';
 import { CAUSES } from '../causes/find-root-cause.js';
@@ -30,6 +30,10 @@ const VERDICTS: ReadonlySet<string> = new Set([
 const BACKED_UP: ReadonlySet<string> = new Set(['descriptors-exhausted', 'threads-exhausted']);
 
 export const isSpecific = (cause: RootCause | undefined): cause is RootCause => cause !== undefined && !VAGUE.has(cause.name);
+
+/** No entry knows the error, but it is known to be a server's answer. */
+export const isInServersWords = (cause: RootCause | undefined): boolean =>
+  cause !== undefined && means({ ...cause, text: cause.summary }, 'cause.new-error.repeated', 'cause.new-error.rejected');
 
 /** The chain ends at the callee only because nothing shows which of the two ends is at fault. */
 const isUndecided = ({ chain }: RootCause): boolean =>

@@ -13,6 +13,7 @@ import {
   faultBetween,
   generalFixOf,
   isAbout,
+  isInServersWords,
   isSpecific,
   type Link,
   leadsToFollow,
@@ -25,6 +26,7 @@ import {
   usesAny,
   type Witness,
 } from './links.js';
+import { failedRequestsOf, rejectedStatementsOf, repeatedLineOf } from './repeated-errors.js';
 import { mayFollowChange, reachOf, type Scene, suspectsIn } from './suspects.js';
 import type { Lead, Place, Question, Testimony } from './testimony.js';
 
@@ -34,7 +36,11 @@ const QUESTIONS_MAX = 20;
 const BRANCHES_MAX = 6;
 const SIBLINGS_MAX = 2;
 const NEIGHBOURS_MAX = 12;
+const UNSEEN_MAX = 3;
 const NOTES_MAX = 3;
+
+/** A difference from the healthy siblings says more than these. */
+const UNEXPLAINED: ReadonlySet<unknown> = new Set(['cause.new-error.unknown', 'cause.new-error.rejected', 'cause.chain.failing']);
 
 export interface Fleet {
   readonly places: readonly Place[];
@@ -105,7 +111,7 @@ class Trace {
     const found = isSettled ? path.cause : (clock ?? path?.cause);
     const [siblings, consumer] = await Promise.all([this.#siblingsOf(root), found && this.#consumerOf(root, found)]);
     const compared = compareWithSiblings(root, siblings);
-    const isUnknown = found === undefined || found.code === 'cause.new-error.unknown' || found.code === 'cause.chain.failing';
+    const isUnknown = found === undefined || UNEXPLAINED.has(found.code);
     const mechanism =
       isUnknown && !root.signs.isPartial && compared.cause ? { ...compared.cause, evidence: found?.evidence ?? [] } : found;
     const { witnesses = [origin], teller = origin, isFirm = true } = path ?? {};
@@ -172,6 +178,8 @@ class Trace {
     const branches = (await Promise.all(heard)).flat();
     const deeper = branches.flatMap(({ paths }) => paths).sort((a, b) => rankOf(b) - rankOf(a));
     if (deeper.length > 0) return deeper.slice(0, BRANCHES_MAX);
+    const unlinked = await this.#pathToUnseenDatabase(trail);
+    if (unlinked !== undefined) return [unlinked];
     const unseen = branches.find(({ link }) => endsUnseen(link))?.link;
     // That a callee has run out of something may be the doing of its callers, which are still compared.
     const unknown = unseen && !OF_CALLERS.has(caller.cause?.name ?? '') ? unknownBehind(unseen) : undefined;
@@ -180,6 +188,18 @@ class Trace {
     return cause === undefined
       ? []
       : [{ witnesses: [...trail, ...meant], cause, teller: caller, isFirm: true, isCutShort: unseen !== undefined }];
+  }
+
+  /** A brief call, or one through a Unix socket, may never have been seen. An error that both ends log shows it all the same. */
+  async #pathToUnseenDatabase(trail: readonly Witness[]): Promise<Path | undefined> {
+    const { cause, place, leads, signs } = trail.at(-1)!;
+    if (cause?.name !== 'new-error' || signs.ownCause !== undefined || place.holdsData) return undefined;
+    const databases = this.#fleet.places.filter(
+      ({ holdsData, isReplica, host, subject }) =>
+        holdsData && !isReplica && host === place.host && leads.every((lead) => lead.subject !== subject),
+    );
+    const heard = await this.#hearAll(databases.slice(0, UNSEEN_MAX));
+    return heard.flatMap((server) => repeatedAlong(trail, server) ?? [])[0];
   }
 
   async #pathsThrough(link: Link, trail: readonly Witness[]): Promise<readonly Path[]> {
@@ -198,7 +218,10 @@ class Trace {
           isFirm: true,
         },
       ];
-    return (await this.#pathsFrom(witnesses)).flatMap((path) => {
+    const paths = await this.#pathsFrom(witnesses);
+    const repeated = paths.every(({ teller }) => teller === callee) ? repeatedAlong(trail, callee) : undefined;
+    if (repeated !== undefined && paths.every(({ cause }) => endsThere(cause))) return [repeated];
+    return paths.flatMap((path) => {
       const strength = strengthOf(link, path.cause, this.#agoMs);
       return strength === undefined ? [] : inBestWords({ ...path, isFirm: path.isFirm && strength === 'firm' }, link);
     });
@@ -250,6 +273,22 @@ class Trace {
   }
 }
 
+/** False if the callee only passes on the failure of something behind it. */
+const endsThere = ({ name, code }: RootCause): boolean =>
+  name === 'new-error' || code === 'cause.chain.failing' || code === 'cause.chain.slow';
+
+/** PHP leaves its errors to the log of the proxy in front, so the whole trail is compared with the server. */
+function repeatedAlong(trail: readonly Witness[], server: Witness): Path | undefined {
+  const caller = trail.at(-1)!;
+  const [line] = trail.flatMap((each) => (each === caller || each.signs.isProxy ? (repeatedLineOf(each, server) ?? []) : []));
+  const { cause } = caller;
+  if (line === undefined || isSpecific(caller.cause) || isInServersWords(server.cause)) return undefined;
+  // A database that rejects a statement works as it should, so it is a witness and not the root.
+  if (server.cause?.code === 'cause.refuses-callers' && cause?.name === 'new-error')
+    return { witnesses: trail, teller: caller, cause: rejectedStatementsOf(cause, server, line), isFirm: true };
+  return { witnesses: [...trail, server], teller: server, cause: failedRequestsOf(caller, line), isFirm: true };
+}
+
 /** An error that a proxy has copied into its log is still that of the root. */
 const showsItself = ({ signs }: Witness, cause: RootCause | undefined): boolean =>
   signs.state === 'failing' || cause?.code === 'cause.relayed';
@@ -299,18 +338,17 @@ function notesOn(heard: readonly Witness[], onPath: readonly Witness[]): readonl
         ? system(say('evidence.also-fails', { instance: nameOf(each), cause: summaryOf(each.cause) }))
         : [],
     ),
-    ...others.flatMap((each) =>
-      each.absence ? system(say('evidence.unexamined', { instance: nameOf(each), reason: each.absence })) : [],
-    ),
+    ...others.flatMap((each) => {
+      const reason = each.absence ?? (each.signs.isPartial && each.cause === undefined ? say('term.unfinished') : undefined);
+      return reason ? system(say('evidence.unexamined', { instance: nameOf(each), reason })) : [];
+    }),
     ...(clear.length === 0 ? [] : [system(say('evidence.examined', { instances: clear.map(nameOf) }))]),
   ].slice(0, NOTES_MAX);
 }
 
 function linkOf({ place: { subject, component, host }, signs, absence }: Witness, cause: RootCause | undefined): ChainLink {
-  // The cause is no longer unknown, so only the error is repeated.
-  const error = cause?.code === 'cause.new-error.unknown' ? cause.values?.error : undefined;
-  const found = typeof error === 'string' ? say('cause.new-error', { error }) : cause && summaryOf(cause);
-  const told = found ?? absence ?? say(`term.link-${signs.state}`);
+  const isUnseen = signs.isPartial && signs.state === 'passing';
+  const told = (cause && summaryOf(cause)) ?? absence ?? say(isUnseen ? 'term.unfinished' : `term.link-${signs.state}`);
   return { subject, component, host, text: told.text, ...codeAndValues(told), confidence: cause?.confidence ?? 'likely' };
 }
 

@@ -1,7 +1,7 @@
 // Chooses which of the base facts a page tells, and words them. `why` has the rest. Pure.
 import type { Millis } from '@reknit/base';
 import { type Coded, type Said, said } from '@reknit/base/codes';
-import { firstOfEach, isStockPage, messageIn, SERVER_ERROR } from '@reknit/diagnosis';
+import { firstOfEach, isStockPage, isUnchecked, messageIn, SERVER_ERROR } from '@reknit/diagnosis';
 import type { BaseFact, CauseEvidence } from '@reknit/model';
 import type { Recorded } from '../../account.js';
 import { type AccountRow, accountRows, repeats, sayAbout } from '../../account-rows.js';
@@ -184,3 +184,9 @@ function withEachEditOnce(changes: readonly AccountRow[], { rootCause }: Recorde
 /** Who holds a lock says more than who waits, and that says more than who is connected. */
 const rankOfWait = ({ fact }: AccountRow): number =>
   fact?.code?.startsWith('fact.') ? 0 : fact?.code === 'evidence.connection-holders' ? 2 : 1;
+
+/** What the examination has missed matters only while the cause is in doubt. */
+export function describeUnchecked({ rootCause, facts = [] }: Recorded): string | undefined {
+  const fact = rootCause?.confidence === 'confirmed' ? undefined : facts.find(isUnchecked);
+  return fact && `${short(said(fact))}${fact.isElsewhere ? ` (${fact.subject})` : ''}`;
+}

@@ -22,6 +22,8 @@ export const SHORT_TEXTS: Terms = {
   'detector.slow-pattern': 'a detector has given up the pattern {pattern}, which is too slow',
   'evidence.connection-holders': '{holder} and its namesakes hold {count} connections to {server}',
   'fact.new': '{count} times in {span}',
+  'fact.unchecked': 'could not check {parts}',
+  'fact.unexamined': 'could not examine it',
   'fault.unhealthy': 'it is unhealthy',
   'files.declared': 'it keeps files on its host',
   'files.seen': 'it keeps files on its host: {paths}',
@@ -62,6 +64,7 @@ export const SHORT_TEXTS: Terms = {
 
 /** The first line takes these if it has no room for the others. They leave out only what does not matter. */
 export const BRIEF_TEXTS: Terms = {
+  'cause.new-error.repeated': '{error}',
   'signal.probe-repeated': '{name}: {detail}',
 };
 

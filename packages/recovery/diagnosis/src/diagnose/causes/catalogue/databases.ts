@@ -7,6 +7,7 @@ import { formatBytes } from '@reknit/model';
 import { blameComponent, calleeOf } from '../callees.js';
 import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, says } from '../cause-entry.js';
 import type { CauseFacts, DatabaseActivity, DatabaseSession, DependencyFacts, LoggedError } from '../facts.js';
+import { protocolIn } from '../protocols.js';
 import { BLOCKED_MS_MIN, describeSession, headOfQueue, isBlocked, isInTransaction } from '../sessions.js';
 import { isWaiting, stalledServer } from '../waiting.js';
 
@@ -102,6 +103,8 @@ export const databaseLock: CauseEntry = {
     const { words, blamed } = calleeOf(error, facts);
     return {
       summary: say(says(error, /deadlock/i) ? 'cause.database-lock.deadlock' : 'cause.database-lock.failed', { service: words }),
+      ...(protocolIn(error) === 'MySQL' && { nextStep: say('fix.database-lock.mysql') }),
+      ...(protocolIn(error) === 'Redis' && { nextStep: say('fix.database-lock.redis') }),
       support: 'said',
       blamed,
     };
@@ -117,6 +120,8 @@ export const databaseLock: CauseEntry = {
     'cause.database-lock.own': 'queries wait for a lock in {database}, which its own session {session} holds',
     'fix.database-lock': 'find the transaction that holds the lock; PostgreSQL lists it in  pg_stat_activity',
     'fix.database-lock.abandoned': 'finish that transaction, or roll it back with  select pg_terminate_backend({session})',
+    'fix.database-lock.mysql': 'find the transaction that holds the lock, with  show engine innodb status',
+    'fix.database-lock.redis': 'find the script that keeps Redis busy; the log of Redis names it',
     'fix.database-lock.active': 'find out what that session does, with  select * from pg_stat_activity where pid = {session}',
     'fix.database-lock.abandoned.mysql': 'finish that transaction, or roll it back with  KILL {session}',
     'fix.database-lock.active.mysql':
@@ -277,7 +282,7 @@ export const writesRefused: CauseEntry = {
     'fix.writes-refused': 'connect to the primary, or give the database the memory or disk that it lacks',
     'fix.writes-refused.disk': "check the space and the permissions of the database's directory; its log gives the reason",
     'fix.writes-refused.memory': 'raise maxmemory, or see what fills it with  redis-cli --bigkeys',
-    'fix.writes-refused.replica': 'connect to the primary',
+    'fix.writes-refused.replica': 'connect to the primary; if that server is meant to be it, find out what made it read-only',
     'fix.writes-refused.replicas': 'bring its replicas back',
   },
 };
@@ -289,14 +294,16 @@ export const schemaMismatch: CauseEntry = {
   afterChange: 'any',
   meaning: 'A database, table or column that the program uses does not exist.',
   clue: /\b(?:relation|column|table|database) \S{1,130} (?:of relation \S{1,70} )?does(?: not|n't) exist|no such (?:table|column)|has no column named|unknown (?:column|database) \\?['"`]|\b42P01\b/i,
-  fromError: (_, { isJob }) => ({
-    summary: say('cause.schema-mismatch'),
-    support: 'said',
-    ...(isJob && { nextStep: say('fix.schema-mismatch.job') }),
-  }),
+  fromError(error, { isJob }) {
+    if (says(error, /\bdatabase \S{1,130} does(?: not|n't) exist|unknown database/i))
+      return { summary: say('cause.schema-mismatch.database'), support: 'said', nextStep: say('fix.schema-mismatch.database') };
+    return { summary: say('cause.schema-mismatch'), support: 'said', ...(isJob && { nextStep: say('fix.schema-mismatch.job') }) };
+  },
   texts: {
     'cause.schema-mismatch': "the database's schema lacks a table or column that it uses",
+    'cause.schema-mismatch.database': 'the database that it asks for does not exist on that server',
     'fix.schema-mismatch': 'run the missing migration, or deploy the version that fits the schema',
+    'fix.schema-mismatch.database': 'check the name of the database and the address of the server, or create the database',
     'fix.schema-mismatch.job': 'check the name in its error for a typo, and that the earlier migrations have run',
   },
 };

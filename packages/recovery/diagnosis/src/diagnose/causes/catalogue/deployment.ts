@@ -1,6 +1,7 @@
 // Causes in what was deployed: something is missing, is set wrongly, or does not fit this host.
 import { type Message, say } from '@reknit/base/codes';
 import { PROMPT_MS, SETTLING_MS } from '@reknit/model';
+import { calleeOf } from '../callees.js';
 import {
   anyOf,
   blameProcess,
@@ -18,6 +19,7 @@ import type { CauseFacts, LoggedError } from '../facts.js';
 import { SERVER_ERROR } from '../log/lines.js';
 import { pathsIn, portsIn } from '../log/mentions.js';
 import { messageIn } from '../log/prefixes.js';
+import { serverAnswerIn } from '../log/server-answers.js';
 
 const missing = (kind: 'library' | 'module' | 'program' | 'interpreter' | 'file', name: string | undefined): Message =>
   name === undefined ? say(`cause.missing-${kind}.unnamed`) : say(`cause.missing-${kind}`, { name });
@@ -416,10 +418,15 @@ export const newError: CauseEntry = {
   clue: /./,
   fromError(error, facts) {
     const { caller } = facts;
-    const change = changeAtOnset(facts);
+    const [change, answer] = [changeAtOnset(facts), serverAnswerIn(error)];
     // A server that turns its callers away often logs no more than a warning.
-    const isHarmless = error.severity === 'remark' && (caller === undefined || error.count < 3);
+    const isHarmless = error.severity === 'remark' && answer === undefined && (caller === undefined || error.count < 3);
     if (isHarmless || error.source === 'probe' || error.headline.startsWith(SERVER_ERROR)) return undefined;
+    if (answer !== undefined && change === undefined)
+      return {
+        summary: say('cause.new-error.rejected', { service: calleeOf(error, facts).words, error: answer }),
+        support: 'guessed',
+      };
     return {
       summary:
         change === undefined
@@ -435,7 +442,9 @@ export const newError: CauseEntry = {
   texts: {
     'cause.new-error': 'a new error: {error}',
     'cause.new-error.after-change': 'a new error since {changed} was changed: {error}',
-    'cause.new-error.unknown': 'the cause is unknown, but it logs a new error: {error}',
+    'cause.new-error.rejected': '{service} rejects its statements: {error}',
+    'cause.new-error.repeated': 'it fails the requests of {caller}: {error}',
+    'cause.new-error.unknown': 'it logs a new error: {error}',
     'fix.new-error': 'read the whole error, and what came before it, with  reknit logs',
     'fix.new-error.after-change': 'check whether the change of {changed} explains it; read the whole error with  reknit logs',
   },

@@ -108,17 +108,21 @@ export const cpuStarved: CauseEntry = {
         pressureOn('cpu', facts),
       ],
       blamed: blameProcess(rival),
+      ...(!process.isThrottled && { nextStep: say('fix.cpu-starved.host') }),
     };
   },
   texts: {
     'cause.cpu-starved': 'it gets no CPU time, because the host is overloaded',
     'cause.cpu-starved.throttled': 'it is throttled at its CPU limit',
+    'fix.cpu-starved.host':
+      'find what uses the processors with  top ; if it still fails once they are free, look for an endless loop',
     'fix.cpu-starved': 'raise limits.cpu, or find what else uses the processors with  top',
   },
 };
 
 export const busyLoop: CauseEntry = {
   name: 'busy-loop',
+  serverStep: 'fix.busy-loop.server',
   precedence: 380,
   location: 'process',
   afterChange: 'own',
@@ -139,12 +143,14 @@ export const busyLoop: CauseEntry = {
   },
   texts: {
     'cause.busy-loop': 'it spins in a busy loop or a long computation',
+    'fix.busy-loop.server': 'find out which request, query or script keeps it busy',
     'fix.busy-loop': 'profile it, and look for an endless loop, a backtracking regular expression or too much load',
   },
 };
 
 export const blockedCall: CauseEntry = {
   name: 'blocked-call',
+  serverStep: 'fix.blocked-call.server',
   precedence: 390,
   location: 'process',
   afterChange: 'abrupt',
@@ -162,12 +168,14 @@ export const blockedCall: CauseEntry = {
   },
   texts: {
     'cause.blocked-call': 'it is blocked on {what}',
+    'fix.blocked-call.server': 'find out which command it has started or writes to, with  pstree -p',
     'fix.blocked-call': 'give that call a timeout, and make sure that the other end of each pipe is read',
   },
 };
 
 export const deadlock: CauseEntry = {
   name: 'deadlock',
+  serverStep: 'fix.deadlock.server',
   precedence: 420,
   location: 'process',
   afterChange: 'own',
@@ -198,6 +206,7 @@ export const deadlock: CauseEntry = {
     'cause.deadlock': 'its threads are in a deadlock',
     'cause.deadlock.internal': 'its requests wait for something inside the process, as in a deadlock',
     'cause.deadlock.locks': 'its threads wait for locks, probably in a deadlock',
+    'fix.deadlock.server': 'find out which requests or sessions it is serving, and what they wait for',
     'fix.deadlock': 'take a thread dump when it recurs (jstack, py-spy dump, SIGQUIT for Go), and check the order of its locks',
   },
 };

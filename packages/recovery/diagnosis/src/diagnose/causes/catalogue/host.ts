@@ -144,9 +144,9 @@ export const networkFault: CauseEntry = {
   texts: {
     'cause.network-fault': 'the network loses its packets to {address}',
     'cause.network-fault.answers': 'the network loses the packets of its answers',
-    'cause.network-fault.between': 'it is healthy, but the network loses packets between hosts {from} and {to}',
-    'cause.network-fault.outgoing': '{instance} is healthy, but the packets to it do not leave host {from}',
-    'cause.network-fault.rejected': 'it is healthy, but the network rejects connections from host {from} to {to}',
+    'cause.network-fault.between': 'the network loses packets between hosts {from} and {to}, although it runs',
+    'cause.network-fault.outgoing': 'the packets to {instance} do not leave host {from}',
+    'cause.network-fault.rejected': 'the network rejects connections from host {from} to {to}, although it runs',
     'fix.network-fault': 'check the firewall, the routes and the MTU between the two;  ss -ti  shows the retransmissions',
     'fix.network-fault.outgoing': 'check the outgoing firewall rules and the routes of host {from}',
   },

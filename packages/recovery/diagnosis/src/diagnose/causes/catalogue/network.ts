@@ -168,6 +168,7 @@ export const credentialsRejected: CauseEntry = {
         user === undefined
           ? say('cause.credentials-rejected', { service: callee.words })
           : say('cause.credentials-rejected.user', { service: callee.words, user }),
+      ...(says(error, /pg_hba\.conf/) && { nextStep: say('fix.credentials-rejected.rules') }),
       support: confirmedIf(refusal !== undefined && isCurrent(error, facts)),
       evidence: [refusal === undefined ? undefined : { source: 'database', text: refusal }],
     };
@@ -177,6 +178,8 @@ export const credentialsRejected: CauseEntry = {
     'cause.credentials-rejected.probe': 'it refuses the credentials of its probe',
     'cause.credentials-rejected.user': '{service} rejects its credentials (user {user})',
     'fix.credentials-rejected': 'give the program the current password or token, or restore its access',
+    'fix.credentials-rejected.rules':
+      'check that pg_hba.conf admits its user from its address, with or without TLS as it connects',
     'fix.credentials-rejected.probe': 'check what the probed path requires',
   },
 };

@@ -5,6 +5,7 @@ import { formatBytes } from '@reknit/model';
 import {
   anyOf,
   type CauseEntry,
+  captured,
   confirmedIf,
   describeSpan,
   type Finding,
@@ -16,7 +17,7 @@ import {
 } from '../cause-entry.js';
 import type { CauseFacts, DatabaseSession, DependencyFacts } from '../facts.js';
 import { isInTransaction } from '../sessions.js';
-import { CONNECTION_LIMIT, FULL_POOL, isAwaited, stalledServer } from '../waiting.js';
+import { CONNECTION_LIMIT, FULL_POOL, isAwaited, stalledServer, WORKER_LIMIT } from '../waiting.js';
 import { memoryUserIn } from './host.js';
 
 function growthOf({ history }: CauseFacts, key: 'memoryBytes' | 'descriptors'): CauseEvidence | undefined {
@@ -60,6 +61,7 @@ function killedWorkers(facts: CauseFacts): Finding | undefined {
 
 export const outOfMemory: CauseEntry = {
   name: 'out-of-memory',
+  serverStep: 'fix.out-of-memory.server',
   precedence: 30,
   location: 'process',
   afterChange: 'own',
@@ -101,6 +103,7 @@ export const outOfMemory: CauseEntry = {
     'cause.out-of-memory.killed': 'it ran out of memory, and the kernel killed it',
     'cause.out-of-memory.over-limit': 'it uses {used} of memory, more than its limits.memory allows',
     'cause.out-of-memory.workers': 'its workers run out of memory, and the kernel kills them',
+    'fix.out-of-memory.server': 'lower the caches, buffers or connections in its configuration, or give it more memory',
     'fix.out-of-memory': 'look for a leak, or raise the limit (limits.memory, or the heap size of its runtime)',
   },
 };
@@ -120,6 +123,7 @@ function descriptorFinding(facts: CauseFacts, support: Finding['support']): Find
 
 export const descriptorsExhausted: CauseEntry = {
   name: 'descriptors-exhausted',
+  serverStep: 'fix.descriptors-exhausted.server',
   precedence: 40,
   location: 'process',
   afterChange: 'own',
@@ -151,6 +155,7 @@ export const descriptorsExhausted: CauseEntry = {
     'cause.descriptors-exhausted': 'it has run out of file descriptors',
     'cause.descriptors-exhausted.host': 'the host has run out of file descriptors',
     'cause.descriptors-exhausted.limit': 'it has run out of file descriptors (limit {limit})',
+    'fix.descriptors-exhausted.server': 'raise its limit on open files, or find out who holds its connections with  ss -tnp',
     'fix.descriptors-exhausted': 'close what it leaks, or raise limits.files',
     'fix.descriptors-exhausted.host': 'raise fs.file-max',
   },
@@ -158,6 +163,7 @@ export const descriptorsExhausted: CauseEntry = {
 
 export const threadsExhausted: CauseEntry = {
   name: 'threads-exhausted',
+  serverStep: 'fix.threads-exhausted.server',
   precedence: 10,
   location: 'process',
   afterChange: 'own',
@@ -174,6 +180,7 @@ export const threadsExhausted: CauseEntry = {
   }),
   texts: {
     'cause.threads-exhausted': 'it has reached the limit on threads and processes',
+    'fix.threads-exhausted.server': 'raise its limit on tasks (ulimit -u, TasksMax=), or let it accept fewer connections',
     'fix.threads-exhausted': 'look for threads or child processes that never end, or raise the limit (ulimit -u, TasksMax=)',
   },
 };
@@ -228,15 +235,24 @@ function idlePoolAt({ name, database, clientPorts, addresses }: DependencyFacts,
 
 export const poolExhausted: CauseEntry = {
   name: 'pool-exhausted',
+  serverStep: 'fix.pool-exhausted.server',
   precedence: 400,
   location: 'process',
   afterChange: 'load',
   meaning: "All connections or workers of one of the program's own pools are in use.",
   clue: FULL_POOL,
-  fromError: (error, facts) => ({
-    summary: says(error, CONNECTION_LIMIT) ? say('cause.pool-exhausted.workers') : say('cause.pool-exhausted'),
-    support: isFatal(error, facts) ? 'guessed' : 'said',
-  }),
+  fromError(error, facts) {
+    const support = isFatal(error, facts) ? 'guessed' : 'said';
+    if (says(error, CONNECTION_LIMIT))
+      return { summary: say('cause.pool-exhausted.workers'), nextStep: say('fix.pool-exhausted.workers'), support };
+    const setting = captured(error, WORKER_LIMIT);
+    if (setting === undefined) return { summary: say('cause.pool-exhausted'), support };
+    return {
+      summary: say('cause.pool-exhausted.setting', { setting }),
+      nextStep: say('fix.pool-exhausted.setting', { setting }),
+      support,
+    };
+  },
   fromState(facts) {
     const { dependencies, errors, clients, unserved } = facts;
     const held = (clients?.connections ?? 0) + (clients?.unanswered ?? 0);
@@ -257,8 +273,13 @@ export const poolExhausted: CauseEntry = {
     'cause.pool-exhausted.idle':
       'its requests wait inside it, for a leaked pool of connections to {database} or for a lock of its own',
     'cause.pool-exhausted.leak': 'its pool of connections to {database} is exhausted, probably by a leak',
+    'cause.pool-exhausted.setting': 'all the workers that {setting} allows are busy',
     'cause.pool-exhausted.workers': 'it has reached its connection limit, worker_connections',
+    'fix.pool-exhausted.setting': 'find out which requests keep them busy, or raise {setting} in its configuration',
+    'fix.pool-exhausted.workers':
+      'raise worker_connections in its configuration, or find out who holds the connections with  ss -tnp',
     'fix.pool-exhausted.clients': 'find out who holds them with  ss -tnp , or raise its limit on connections',
+    'fix.pool-exhausted.server': 'enlarge that pool in its configuration, or find out what keeps it busy',
     'fix.pool-exhausted': 'look for code that takes from the pool and does not give back, or enlarge the pool',
   },
 };

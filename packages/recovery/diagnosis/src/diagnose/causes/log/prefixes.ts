@@ -16,6 +16,10 @@ const OF_NGINX = /(?<=^\[\w{4,6}\] )\d+#\d+: (?:\*\d+ )?|, server: (?=,|$)/g;
 const RELAY_START = /^.{0,200}?(?:FastCGI sent in stderr: "|AH01071: Got error ')(?:PHP message: )?/;
 const RELAY_END = /" while reading .*$|(?:\\n)?'(?:, referer: .*)?$/;
 
+/** A level, and what stands around it: a time in any form, a thread, a user, a subsystem, or the name of a daemon. */
+const UP_TO_LEVEL =
+  /^(?:[\w\s:.,@/[\]+-]{0,80}?(?:\[(?:ERROR|Warning|error|warn|crit|alert|emerg)\]|\b(?:ERROR|FATAL|PANIC|CRITICAL|WARNING):)|[Ee]rror:) +(?:\[[\w-]{1,20}\] ){0,2}(?:[\w/]{1,40}d: )?/;
+
 export const withoutTimestamp = (line: string): string => line.replace(TIMESTAMP, '');
 
 /** Returns the words of the program that has failed, with their level. */
@@ -23,3 +27,6 @@ export function messageIn(line: string): string {
   if (RELAY_START.test(line)) return line.replace(RELAY_START, '').replace(RELAY_END, '');
   return withoutTimestamp(line).replace(PROCESS, '').replace(OF_REDIS, '').replace(OF_NGINX, '');
 }
+
+/** Returns those words without their level too. */
+export const bareMessageIn = (line: string): string => messageIn(line).replace(UP_TO_LEVEL, '');

@@ -1,0 +1,70 @@
+// A cause, its advice and what is ruled out claim no more than the evidence.
+import { say } from '@reknit/base/codes';
+import { expect, test } from 'vitest';
+import { type CauseFacts, findRootCause, ruledOutIn, withEarlierFacts } from '../src/diagnose/causes/index.js';
+import { asUnfinished, withEarlier } from '../src/index.js';
+import { FAILING, logged, NOW } from './support.js';
+
+const causeOf = (facts: Partial<CauseFacts>) => findRootCause({ ...FAILING, ...facts });
+const FREE = { mount: '/data', use: 'own', state: 'writable', bytes: { used: 0, limit: 1e9 } } as const;
+
+test('an examination that ran out of time rules nothing out, also with the disks of an earlier one', () => {
+  const earlier = { at: NOW - 5000, disks: [FREE], paths: [] };
+  expect(ruledOutIn({ ...FAILING, ...earlier })?.text).toBe('ruled out: a full disk');
+  expect(ruledOutIn(withEarlierFacts({ ...FAILING, isPartial: true }, earlier))).toBeUndefined();
+});
+
+test('an unfinished examination says what it has missed, until the next one', () => {
+  const rootCause = causeOf({ errors: logged('error: the ledger is unbalanced'), disks: [FREE] })!;
+  const found = { at: NOW, rootCause, ruledOut: 'ruled out: a full disk', unavailable: [], history: [] };
+  const unfinished = asUnfinished(found, 'web-1', [say('term.its-log')]);
+  expect(JSON.stringify(unfinished)).not.toContain('ruled out');
+  expect(unfinished.facts?.map(({ text }) => text)).toEqual(['the examination did not finish, and has not checked its log']);
+  expect(withEarlier([], unfinished.facts, NOW + 5000)).toEqual([]);
+});
+
+test.each([
+  ['psycopg2.errors.OutOfMemory: out of memory', 'a PostgreSQL server', 'out of memory'],
+  ['pymysql.err.OperationalError: (1034, "Index for table t is corrupt")', 'a MySQL server', 'Index for table t is corrupt'],
+  [
+    'error: pq: could not open file "base/1/2": No such file',
+    'a PostgreSQL server',
+    'could not open file "base/1/2": No such file',
+  ],
+  [
+    'PDOException: SQLSTATE[HY000]: General error: 145 Table t has crashed in /srv/a.php:3',
+    'a dependency',
+    'Table t has crashed',
+  ],
+])("the answer of a database in %s is not taken for the program's own trouble", (line, server, words) => {
+  expect(causeOf({ errors: logged(line) })?.summary).toBe(`${server} rejects its statements: ${words}`);
+});
+
+test.each([
+  'PDOException: SQLSTATE[HY000]: General error: 11 database disk image is malformed',
+  "pymysql.err.OperationalError: (2006, 'MySQL server has gone away')",
+])('%s is no answer of a server', (line) => {
+  expect(causeOf({ errors: logged(line) })?.code).not.toBe('cause.new-error.rejected');
+});
+
+test.each<[string, Partial<CauseFacts>, RegExp]>([
+  ['[alert] 7#7: 768 worker_connections are not enough', { isProxy: true }, /^raise worker_connections/],
+  ['WARNING: [pool www] server reached pm.max_children setting (5), consider raising it', {}, /raise pm.max_children/],
+  ['[crit] 7#7: accept4() failed (24: Too many open files)', { isProxy: true }, /^raise its limit on open files/],
+  ['[ERROR] mariadbd: Out of memory (Needed 8 bytes)', { programs: ['mariadbd'] }, /in its configuration/],
+  ['Error: EMFILE: too many open files', { programs: ['node'] }, /^close what it leaks/],
+  ['[error] 7#7: FastCGI sent in stderr: "PHP Fatal error: Out of memory"', { isProxy: true }, /^look for a leak/],
+  ['pymysql.err.OperationalError: (1205, "Lock wait timeout exceeded")', {}, /innodb status/],
+  ['error: database "shpo" does not exist', {}, /^check the name of the database/],
+  ['error: no pg_hba.conf entry for host "10.0.0.2", user "shop"', {}, /pg_hba.conf admits/],
+])('the advice for "%s" fits the program', (line, facts, advice) => {
+  expect(causeOf({ errors: logged(line), ...facts })?.nextStep).toMatch(advice);
+});
+
+test('a busy host does not replace the loop that was found before, but a measured fault does', () => {
+  const process = { runningShare: 0.01, runnableShare: 1, isThrottled: false, waits: { running: 1 } };
+  const starved = { process, probe: { outcome: 'silent', detail: '' } } as const;
+  const held = { ...starved, heldCause: 'busy-loop' };
+  const killed = { ...held, process: { ...process, memoryKills: { count: 1, hasNewWorker: true } } };
+  expect([starved, held, killed].map((facts) => causeOf(facts)?.name)).toEqual(['cpu-starved', 'busy-loop', 'out-of-memory']);
+});
