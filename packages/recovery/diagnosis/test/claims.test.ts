@@ -1,7 +1,7 @@
 // A cause, its advice and what is ruled out claim no more than the evidence.
 import { say } from '@reknit/base/codes';
 import { expect, test } from 'vitest';
-import { type CauseFacts, findRootCause, ruledOutIn, withEarlierFacts } from '../src/diagnose/causes/index.js';
+import { type CauseFacts, findRootCause, outlookOf, ruledOutIn, withEarlierFacts } from '../src/diagnose/causes/index.js';
 import { asUnfinished, withEarlier } from '../src/index.js';
 import { FAILING, logged, NOW } from './support.js';
 
@@ -67,4 +67,21 @@ test('a busy host does not replace the loop that was found before, but a measure
   const held = { ...starved, heldCause: 'busy-loop' };
   const killed = { ...held, process: { ...process, memoryKills: { count: 1, hasNewWorker: true } } };
   expect([starved, held, killed].map((facts) => causeOf(facts)?.name)).toEqual(['cpu-starved', 'busy-loop', 'out-of-memory']);
+});
+
+test('the load of a new or a starved process does not replace the cause that was found before', () => {
+  const causeAt = (runningShare: number, state: CauseFacts['state']) => {
+    const process = { runningShare, runnableShare: 1, isThrottled: false, waits: { running: 1 } };
+    return causeOf({ state, process, probe: { outcome: 'silent', detail: '' }, heldCause: 'blocked-call' })?.name;
+  };
+  expect([causeAt(0.01, 'failing'), causeAt(0.9, 'starting'), causeAt(0.9, 'failing')]).toEqual([undefined, undefined, 'busy-loop']);
+});
+
+test("a peer of which the program only warns is not blamed while it raises another service's error", () => {
+  const warned = logged('WARNING in app: cache: Error 111 connecting to 10.0.0.3:6379. Connection refused.').map((each) => ({ ...each, count: 9 }));
+  const raised = logged('HTTPError: HTTP Error 500').map((each) => ({ ...each, severity: 'trace' as const }));
+  const peers = [{ address: '10.0.0.3:6379', connections: 0, usualConnections: 1, connecting: 0, reach: 'refused' }] as const;
+  expect(causeOf({ errors: warned, peers })?.blamed?.name).toBe('10.0.0.3:6379');
+  const facts = { ...FAILING, errors: [...warned, ...raised], peers };
+  expect([findRootCause(facts)?.summary, outlookOf(facts).calls[0]?.sign]).toEqual(['a dependency answers with errors', 'tolerated']);
 });

@@ -104,6 +104,12 @@ test('a callee that failed long before, or beside a cause of the caller, is not 
   expect((await trace({ a: failing([calls('b')], STALE, { ownCause: 'shows' }), b: failing([], STALE) })).asked).toEqual([]);
 });
 
+test("a callee whose trouble began with the caller's error is blamed, although the caller's probe failed later", async () => {
+  const b = failing([], STALE, { state: 'passing', troubleMs: 20_000 });
+  expect((await trace({ a: failing([calls('b')], undefined, { errorMs: 19_000 }), b })).chain).toEqual(['a', 'b']);
+  expect((await trace({ a: failing([calls('b')], undefined, { errorMs: 4000 }), b })).chain).toBeUndefined();
+});
+
 test('two independent causes are both named, also if one host does not answer', async () => {
   const lost = { ...failing([]), absence: say('term.no-answer', { host: 'c' }) };
   const { cause } = await trace({ a: failing([calls('b', 'named'), calls('c', 'lost')]), b: failing([], STALE), c: lost });

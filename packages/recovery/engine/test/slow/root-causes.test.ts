@@ -364,6 +364,28 @@ describe('a failure that is traced along learnt calls', () => {
     expect(conditionOf('n1')?.rootCause?.name).toBe(name);
   });
 
+  it('is not paged again for another guess about the same root, unless that lasts', async () => {
+    const { fail, pass, causes, pages } = await site({ callees: { n1: 'n2' }, restartCures: false });
+    const guess = (name: string): RootCause => ({ ...DISK, name, summary: name, confidence: 'likely' });
+    await pass(10);
+    causes.set('n2', guess('busy-loop'));
+    fail('n1');
+    await pass(30);
+    causes.set('n2', guess('cpu-starved'));
+    await pass(12);
+    expect(pages.map(({ rootCause }) => rootCause?.name)).toEqual(['busy-loop']);
+    await pass(30);
+    expect(pages.slice(1)).toMatchObject([{ isCorrection: true, rootCause: { name: 'cpu-starved' } }]);
+  });
+
+  it('says on its page that the examination did not finish', async () => {
+    const { fail, pass, pages, conditionOf } = await site({ stuck: 'n1', restartCures: false });
+    fail('n1');
+    await pass(30);
+    expect(conditionOf('n1')?.facts).toMatchObject([{ kind: 'unchecked' }]);
+    expect(pages[0]?.text).toContain('could not examine it');
+  });
+
   async function courseOf(options: Options) {
     const { fail, pass, pages, agent } = await site({ ...options, restartCures: false });
     await pass(10);

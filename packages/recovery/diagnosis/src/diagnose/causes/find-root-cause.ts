@@ -6,9 +6,9 @@ import type { CauseEvidence, ReportedCause, RootCause } from '@reknit/model';
 import { describeExit } from '@reknit/model';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
 import { badConfiguration, configFilesIn, isBug, missingVariable, newError, wrongRuntime } from './catalogue/deployment.js';
-import { busyLoop, deadlock, wasKilled } from './catalogue/execution.js';
+import { busyLoop, cpuStarved, deadlock, signalled, wasKilled } from './catalogue/execution.js';
 import { busiestClientIn, overloaded } from './catalogue/host.js';
-import { credentialsRejected, dependencyDown, dependencySlow } from './catalogue/network.js';
+import { ANSWERS_BADLY, credentialsRejected, dependencyDown, dependencySlow, UNREACHABLE } from './catalogue/network.js';
 import { descriptorsExhausted, poolExhausted } from './catalogue/resources.js';
 import { diskFull, inodesExhausted, LACKS_PRIVILEGE, otherFullDisksIn } from './catalogue/storage.js';
 import {
@@ -18,6 +18,7 @@ import {
   type Explanation,
   explanationOf,
   type Finding,
+  isCurrent,
   isIncidental,
   isWarning,
   quote,
@@ -26,6 +27,7 @@ import {
 } from './cause-entry.js';
 import { ENTRIES } from './entries.js';
 import type { CauseFacts, LoggedError } from './facts.js';
+import { addressesIn } from './log/mentions.js';
 import { asSeenByWriter, isRelayed } from './log/relayed.js';
 import { wasSurvived, withRelevantErrors } from './log/relevance.js';
 import { serverAnswerIn } from './log/server-answers.js';
@@ -74,15 +76,21 @@ export function findBest(collected: CauseFacts): Candidate | undefined {
     .sort((a, b) => rankOf(b, facts) - rankOf(a, facts))[0];
 }
 
-/**
- * Only better evidence replaces a cause. The load of a host comes and goes, and may be an effect of the failure, so it does not take
- * the place of a cause that is still observed as well as before.
- */
-const yieldsToHeld = (all: readonly Candidate[], { entry, finding, error }: Candidate, { heldCause }: CauseFacts): boolean =>
-  entry.location === 'host' &&
-  finding.support === 'observed' &&
-  error === undefined &&
-  all.some((each) => each.entry.name === heldCause && each.entry.location !== 'host' && each.finding.support === 'observed');
+/** These say nothing about what the program does next. */
+const NOT_HELD: readonly CauseEntry[] = [newError, signalled];
+/** A process that gets this share of a processor, or less, is ready to run all the time whatever it does. */
+const STARVED_SHARE_MAX = 0.1;
+
+/** Only better evidence replaces a cause. The load of a host comes and goes, and may be an effect of the failure. */
+function yieldsToHeld(all: readonly Candidate[], { entry, finding, error }: Candidate, facts: CauseFacts): boolean {
+  const held = ENTRIES.find(({ name }) => name === facts.heldCause);
+  if (held === undefined || held === entry || NOT_HELD.includes(held) || error !== undefined) return false;
+  // A new process computes during its start, and has not met the fault yet.
+  if (entry === cpuStarved || entry === busyLoop)
+    return facts.state === 'starting' || (!facts.process?.isThrottled && (facts.process?.runningShare ?? 0) <= STARVED_SHARE_MAX);
+  const isStillSeen = all.some((each) => each.entry === held && each.finding.support === 'observed');
+  return entry.location === 'host' && held.location !== 'host' && finding.support === 'observed' && isStillSeen;
+}
 
 /** Whatever such an error tells, it has happened in the application. */
 function withRelayedError(candidate: Candidate): Candidate {
@@ -158,9 +166,18 @@ const isOfServer = (entry: CauseEntry, error: LoggedError): boolean =>
   !says(error, LACKS_PRIVILEGE) &&
   serverAnswerIn(error) !== undefined;
 
-/** The probe passed in spite of this error, so it probably fails for another reason. */
+/** The program handles this error and goes on, while it raises one for the bad answer of another service. */
+function isOnlyWarnedOf(error: LoggedError, facts: CauseFacts): boolean {
+  if (error.severity !== 'remark' || !isWarning(error) || !says(error, UNREACHABLE)) return false;
+  const named = addressesIn(error);
+  const isOfOther = (each: LoggedError): boolean => addressesIn(each).every((address) => !named.includes(address));
+  return facts.errors.some((each) => each.severity === 'trace' && isCurrent(each, facts) && says(each, ANSWERS_BADLY) && isOfOther(each));
+}
+
+/** The probe passed in spite of this error, or the program handles it, so it probably fails for another reason. */
 export function wasTolerated(error: LoggedError | undefined, facts: CauseFacts): boolean {
   const { probe, wellUntil = 0 } = facts;
+  if (error !== undefined && isOnlyWarnedOf(error, facts)) return true;
   if (error === undefined || probe === undefined || probe.outcome === 'good') return false;
   return error.wasTolerated === true || (wellUntil > (error.began?.to ?? wellUntil) && hasRival(error, facts));
 }
@@ -194,7 +211,7 @@ const doubted = (finding: Finding, { name }: CauseEntry): Finding => ({
 /** That something outside is broken does not prove that the program fails because of it. */
 function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseFacts): Candidate {
   const { entry, finding, error } = candidate;
-  if (error !== undefined && wasSurvived(error, facts)) return { ...candidate, finding: doubted(finding, entry) };
+  if (error !== undefined && (wasSurvived(error, facts) || isOnlyWarnedOf(error, facts))) return { ...candidate, finding: doubted(finding, entry) };
   if (finding.support !== 'confirmed' || (finding.location ?? entry.location) === 'process') return candidate;
   const hangs = all.some((each) => (each.entry === busyLoop || each.entry === deadlock) && each.finding.support === 'observed');
   // A dependency that merely fails at the same time proves nothing if the program gives another reason.

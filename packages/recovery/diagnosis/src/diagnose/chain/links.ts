@@ -101,7 +101,7 @@ export function strengthOf(link: Link, root: RootCause, agoMs: Millis): 'firm' |
     const isUnseen = caller.signs.isPartial === true && lead.ports.length === 0 && !pointsTo(link);
     return usesAny(lead, sessions.all) || !caller.signs.isWaiting || isUnseen ? undefined : 'possible';
   }
-  if (!isEcho && !pointsTo(link)) return strengthByOnset(link, troubleMs - agoMs);
+  if (!isEcho && !pointsTo(link)) return strengthByOnset(link, troubleMs - agoMs) ?? strengthByErrors(link, agoMs);
   // A callee that passes its probes may have had its problem for long, and without harm.
   const isOld = !isEcho && callee.signs.state === 'passing' && troubleMs - agoMs > TOLERATED_MS;
   return lead.isKnown && !isOld ? 'firm' : 'possible';
@@ -114,6 +114,19 @@ function strengthByOnset(link: Link, leadMs: Millis): 'firm' | 'possible' | unde
   const { isPartial, isProxy } = link.caller.signs;
   // The caller may have a reason of its own, which its examination did not get to. A proxy fails whenever its upstream does.
   return isPartial && !(isProxy && link.callee.signs.state === 'failing') ? undefined : 'possible';
+}
+
+/**
+ * The age of a caller's trouble. Its probe may go on passing for a while on a connection that is still open, so its present error
+ * counts if that began a little earlier.
+ */
+export const troubleMsOf = ({ signs: { errorMs = 0 } }: Witness, agoMs: Millis): Millis =>
+  errorMs - agoMs <= LATER_MS ? Math.max(agoMs, errorMs) : agoMs;
+
+/** The errors of both ends began together, although the caller's probe failed only later. */
+function strengthByErrors(link: Link, agoMs: Millis): 'possible' | undefined {
+  const { troubleMs = agoMs } = link.callee.signs;
+  return strengthByOnset(link, troubleMs - troubleMsOf(link.caller, agoMs)) && 'possible';
 }
 
 /** A database that rejects a statement works as it should. A job sends the statements that it has brought, whatever their error. */

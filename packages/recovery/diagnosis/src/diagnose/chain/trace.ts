@@ -22,6 +22,7 @@ import {
   stopOf,
   strengthOf,
   symptomOf,
+  troubleMsOf,
   unknownBehind,
   usesAny,
   type Witness,
@@ -170,7 +171,7 @@ class Trace {
     if (stop !== undefined) return [{ witnesses: trail, cause: stop, teller: caller, isFirm: true }];
     const leads = leadsToFollow(caller).filter(({ subject }) => !trail.some(({ place }) => place.subject === subject));
     const heard = leads.slice(0, trail.length < DEPTH_MAX ? BRANCHES_MAX : 0).map(async (lead) => {
-      const callee = await this.#hear(lead.subject, caller.signs.isWaiting ? 'waits' : 'fails');
+      const callee = await this.#hear(lead.subject, caller.signs.isWaiting ? 'waits' : 'fails', troubleMsOf(caller, this.#agoMs));
       return callee === undefined
         ? []
         : { link: { caller, lead, callee }, paths: await this.#pathsThrough({ caller, lead, callee }, trail) };
@@ -227,12 +228,12 @@ class Trace {
     });
   }
 
-  #hear(subject: string, caller: Question['caller']): Promise<Witness> | undefined {
+  #hear(subject: string, caller: Question['caller'], agoMs: Millis = this.#agoMs): Promise<Witness> | undefined {
     const place = this.#fleet.places.find((each) => each.subject === subject);
     if (place !== undefined && !this.#asked.has(subject) && this.#asked.size <= QUESTIONS_MAX)
       this.#asked.set(
         subject,
-        this.#fleet.ask(place, { subject, agoMs: this.#agoMs, caller }).then((testimony) => ({ ...testimony, place })),
+        this.#fleet.ask(place, { subject, agoMs, caller }).then((testimony) => ({ ...testimony, place })),
       );
     return this.#asked.get(subject);
   }

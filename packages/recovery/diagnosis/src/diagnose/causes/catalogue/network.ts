@@ -184,13 +184,13 @@ export const credentialsRejected: CauseEntry = {
   },
 };
 
-const UNREACHABLE = anyOf(
+export const UNREACHABLE: RegExp = anyOf(
   /\bE(?:CONNREFUSED|HOSTUNREACH|NETUNREACH)\b|connection ?refused|no route to host|(?:network|host) is unreachable|\bConnectException/,
   /(?:could not|couldn't|cannot|can't|unable to|failed to) connect|no live upstreams|no server (?:is )?available|(?:connect(?:\(\) to unix:| ENOENT)|dial unix)/,
 );
 const BROKEN =
   /\bECONNRESET\b|connection (?:reset|terminated|closed)|socket hang up|other side closed|closed (?:the )?connection|": EOF/i;
-const ANSWERS_BADLY =
+export const ANSWERS_BADLY: RegExp =
   /(?:(?<!requests fail with )status|code|HTTP|error|returned|answered|responded)\W{1,3}(?:50[0234]|429)\b|bad gateway|service unavailable|too many requests|rate limit/i;
 
 const NO_SOCKET = /(?:\.sock|\.s\.PGSQL).{0,40}(?:no such file|ENOENT|\(2\))/;
