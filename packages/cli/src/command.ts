@@ -21,6 +21,8 @@ interface Routing {
   readonly byTarget?: boolean;
   /** It takes `--fleet`. */
   readonly fleet?: boolean;
+  /** The controller carries it out on all its hosts together, unless its target is less than a component. */
+  readonly rollsOut?: boolean;
 }
 
 const CHANGE_EXIT_CODES = `
@@ -137,7 +139,7 @@ export class ReknitCommand extends Command {
   rollsOut(dataHelp: string, examples: readonly string[]): this {
     this.option('--dry-run', 'show the difference, and change nothing').option('--data <dir>', dataHelp).locates().json('apply');
     this.examples(...examples).addHelpText('after', CHANGE_EXIT_CODES);
-    return this.routes({ fleet: true }, 'change all hosts in one rollout; a failure rolls all of them back');
+    return this.routes({ fleet: true, rollsOut: true }, 'change all hosts in one rollout; a failure rolls all of them back');
   }
 
   /** Adds `--confirm`, for a command that may change the primary of a database. */
@@ -213,7 +215,15 @@ export class ReknitCommand extends Command {
     const isNearest = database === undefined && !this.#locators.has('data');
     const { runOnHosts } = await import('./commands/on-hosts.js');
     const command = (this.parent!.parent === null ? this : this.parent!).name();
-    return await runOnHosts({ command, action, target, database, isNearest, flags: { ...flags, fleet } });
+    return await runOnHosts({
+      command,
+      action,
+      target,
+      database,
+      isNearest,
+      rollsOut: routing.rollsOut,
+      flags: { ...flags, fleet },
+    });
   }
 
   async #inNamedDirectory(action: () => Promise<number>): Promise<number> {

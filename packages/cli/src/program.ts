@@ -305,7 +305,7 @@ function addRestart(program: ReknitCommand): void {
     .option('--verbose', 'print each step')
     .queries('restart')
     .examples('restart n2', 'restart web', 'restart web worker', 'restart n2 --no-wait --json')
-    .routes({ byTarget: true })
+    .routes({ byTarget: true, rollsOut: true })
     .runs(async ([target], options) => (await import('./commands/order.js')).order('restart', target, options));
 }
 

@@ -19,12 +19,13 @@ export interface Typed {
   readonly database: string | undefined;
   /** Whether it changes the declaration, and so prefers the directory here to that of the last `up`. */
   readonly isNearest: boolean;
+  readonly rollsOut: boolean | undefined;
   readonly flags: RoutedFlags & { readonly fleet?: boolean; readonly follow?: boolean };
 }
 
 /** @returns the exit code, or undefined if the command is for this host alone */
 export async function runOnHosts(typed: Typed): Promise<number | undefined> {
-  const { command, target, database, isNearest, flags } = typed;
+  const { target, database, isNearest, rollsOut, flags } = typed;
   const host = flags.host ?? (database && (await otherHostOfDatabase(database)));
   const named = flags.data ?? (flags.file && (await directoryOfFile(flags.file)));
   const data = named ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));
@@ -32,10 +33,8 @@ export async function runOnHosts(typed: Typed): Promise<number | undefined> {
   if (host === undefined && target !== undefined && command !== 'logs' && scheduledJobAt(data, target)) return undefined;
   const route = await routeOf(data, { ...flags, host, target });
   if (route === undefined) return undefined;
-  // The name of an instance ends with a number, and that of a component never does.
-  const isRollout = ['apply', 'scale', 'rollback'].includes(command) || (command === 'restart' && !/-\d+$/.test(target!));
   const code =
-    isRollout && route.hosts.length > 1
+    rollsOut === true && (target === undefined || route.isComponent) && route.hosts.length > 1
       ? await (await import('./apply.js')).rollOutInFleet(typed.action, route.own, { ...flags, data: data! })
       : undefined;
   return code ?? (await runInTurn(typed, route));

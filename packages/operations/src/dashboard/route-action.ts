@@ -63,7 +63,8 @@ async function runOnHostsOf(target: string, action: Action, actor: Actor): Promi
       return await runHere(action, actor);
     throw new Refused('refused', `${target} is on host ${hosts[0]}; use the dashboard there, or set  fleet.remoteCommands: true`);
   }
-  const rolledOut = action.kind === 'restart' && route.hosts.length > 1 ? await restartOnAllHosts(target, actor) : undefined;
+  const rolledOut =
+    action.kind === 'restart' && route.isComponent && route.hosts.length > 1 ? await restartOnAllHosts(target, actor) : undefined;
   return rolledOut ?? (await runInTurn(route, action, actor));
 }
 

@@ -31,6 +31,8 @@ export interface ApplyAnswer {
   readonly revision: number;
   /** This is absent for a dry run, or if there is nothing to do. */
   readonly rollout?: Rollout;
+  /** What a dry run foresees. An agent of 0.7.0 does not say. `hindrance` is why the change could not begin at this moment. */
+  readonly preview?: { readonly steps: readonly Step[]; readonly hindrance?: string | undefined } | undefined;
 }
 
 export type Response = ApplyAnswer | { readonly refusal: string };

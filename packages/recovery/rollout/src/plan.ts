@@ -178,11 +178,9 @@ export function admit(
   const remains = { leftOver, ...inherited, sparesJobs: isRollback({ code }) };
   const { changes, drift, ...unconfirmed } = plan(view, record.declaration, declaration, scope, remains);
   const steps = withConfirmedLosses(unconfirmed.steps, confirm);
-  if (active !== undefined && !dryRun) {
-    const isNew = !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active, drift);
-    const response = unlessReplaced(view, active, { isNew, canReplace: scope !== 'instances' && !isBusy });
-    if (response !== undefined) return response;
-  }
+  const isNew = (): boolean => !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active!, drift);
+  const ofActive = active && unlessReplaced(view, active, { isNew: isNew(), canReplace: scope !== 'instances' && !isBusy });
+  if (ofActive !== undefined && !dryRun) return ofActive;
   const ofDatabase =
     findDatabaseConflict(view.rules, record.declaration.components, declaration.components, view.status().subjects) ??
     whyKeptCopyBlocks(changes, view.status().subjects) ??
@@ -194,16 +192,18 @@ export function admit(
   if (conflict !== undefined)
     return { refusal: `${conflict}, which cannot be done in place; choose unused ports, or use  reknit down  and  reknit up` };
   const answer = { changes, newPorts: newPortsIn(drift), revision };
-  if (dryRun || changes.length === 0) return answer;
-  if (hasEnded) return { refusal: BEING_STOPPED };
-  if (basedOn !== undefined && basedOn !== revision) return { refusal: 'another change came first; run the command again' };
-  const touched = changes.flatMap(({ subjects }) => subjects);
-  const restraint = restraintIn(view, touched);
-  if (restraint !== undefined) return { refusal: restraint };
-  const obstacle = steps.some(({ action }) => action === 'make-room') ? whyNoSuccessor(view, declaration, drift) : undefined;
-  if (obstacle !== undefined) return { refusal: obstacle };
+  if (changes.length === 0) return answer;
+  const hindrance =
+    whyNotNow(ofActive, { hasEnded, isOvertaken: (basedOn ?? revision) !== revision }) ??
+    restraintIn(
+      view,
+      changes.flatMap(({ subjects }) => subjects),
+    ) ??
+    (steps.some(({ action }) => action === 'make-room') ? whyNoSuccessor(view, declaration, drift) : undefined);
+  if (hindrance !== undefined && !dryRun) return { refusal: hindrance };
   const datasets = new Map([...datasetsIn(leftOver), ...servedDatasets(view, changes)]);
   const planned = { changes, steps: withWriteChecks(view, { steps, declaration }, datasets, 'at once'), ...inherited };
+  if (dryRun) return { ...answer, preview: { steps: planned.steps, hindrance } };
   const rollout: Rollout = {
     revision: revision + 1,
     by,
@@ -213,6 +213,15 @@ export function admit(
     ...planned,
   };
   return { ...answer, revision: rollout.revision, rollout };
+}
+
+function whyNotNow(
+  ofActive: Response | undefined,
+  { hasEnded, isOvertaken }: Record<'hasEnded' | 'isOvertaken', boolean>,
+): string | undefined {
+  if (ofActive !== undefined && 'refusal' in ofActive) return ofActive.refusal;
+  if (hasEnded) return BEING_STOPPED;
+  return isOvertaken ? 'another change came first; run the command again' : undefined;
 }
 
 /** Returns undefined if the request may replace the rollout that is under way. */

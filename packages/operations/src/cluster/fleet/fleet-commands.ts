@@ -27,6 +27,8 @@ export interface Addressee {
 export interface Route {
   readonly own: string;
   readonly hosts: readonly string[];
+  /** The target is a whole component, and not one of its instances. */
+  readonly isComponent: boolean;
   /** @throws OperationError */
   ask<Answer>(host: string, request: (peer: Peer) => Promise<Answer>): Promise<Answer>;
 }
@@ -47,9 +49,10 @@ export async function routeOf(dataDir: string | undefined, { host, fleet, target
       'the hosts of this fleet take no commands from each other',
       'type it on each, or set  fleet.remoteCommands: true  and restart Reknit on each',
     );
-  const hosts = host !== undefined ? [host] : await hostsOf(config, isAsked ? undefined : target, all);
+  const { hosts, isComponent } =
+    host === undefined ? await placeOf(config, isAsked ? undefined : target, all) : { hosts: [host], isComponent: false };
   if (hosts.every((each) => each === own)) return undefined;
-  return { own, hosts, ask: (name, request) => askPeer(config, name, request) };
+  return { own, hosts, isComponent, ask: (name, request) => askPeer(config, name, request) };
 }
 
 /** @throws OperationError */
@@ -94,7 +97,7 @@ export async function withItsHosts(error: UnknownComponent): Promise<OperationEr
   const config = readAgentConfig(dataDir);
   if (config?.gossip === undefined) return error;
   const { host: own, names = {}, remoteCommands } = config.gossip;
-  const hosts = await hostsOf(config, name, Object.values(names)).catch((): readonly string[] => []);
+  const { hosts = [] } = (await placeOf(config, name, Object.values(names)).catch(() => undefined)) ?? {};
   if (hosts.length === 0 || hosts.some((host) => host === own)) return error;
   return invalidError(
     `${name} is on host ${hosts.join(', ')}, and not on ${own}`,
@@ -106,7 +109,11 @@ export async function withItsHosts(error: UnknownComponent): Promise<OperationEr
  * The hosts of primaries come last, so that a database changes its primary only once. One that lowers a limit comes first, and so does
  * one that is stopped, or a replica would be promoted in its place.
  */
-async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all: readonly string[]): Promise<readonly string[]> {
+async function placeOf(
+  { dataDir }: AgentConfig,
+  target: string | undefined,
+  all: readonly string[],
+): Promise<Pick<Route, 'hosts' | 'isComponent'>> {
   const { answer } = await queryAgent(dataDir, (agent) => agent.status({ withEvidence: true }));
   const { hosts = [] } = answer?.evidence ?? {};
   const found = target === undefined ? all : hostsIn(hosts, target);
@@ -117,7 +124,11 @@ async function hostsOf({ dataDir }: AgentConfig, target: string | undefined, all
     );
     return goesFirst ? -1 : Number(instances.some(({ term }) => term !== undefined));
   };
-  return all.filter((host) => found.includes(host)).toSorted((left, right) => turnOf(left) - turnOf(right));
+  return {
+    hosts: all.filter((host) => found.includes(host)).toSorted((left, right) => turnOf(left) - turnOf(right)),
+    isComponent:
+      target !== undefined && hosts.some(({ report }) => report?.subjects.some(({ component }) => component === target)),
+  };
 }
 
 async function askPeer<Answer>(config: AgentConfig, host: string, request: (peer: Peer) => Promise<Answer>): Promise<Answer> {

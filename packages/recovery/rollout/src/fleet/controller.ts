@@ -133,6 +133,7 @@ export class FleetController {
         changes: response.changes,
         revision: rollout?.revision ?? response.revision,
         ...(rollout && { rollout }),
+        ...('preview' in response && { preview: response.preview }),
         hosts: fleet.hosts.map(({ host, dataDir, revision, changes, returns }) => ({
           host,
           dataDir,
