@@ -16,6 +16,7 @@ const SECTIONS = [
   ['Next steps', /^fix\./],
   ['Restraints', /^(restraint|failover|promotion)\./],
   ['Repair plans', /^(step|plan)\./],
+  ['Plans of changes', /^change\./],
   ['Refused commands', /^command\./],
   ['Errors of members, connections and drivers', /^error\./],
   ['Evidence, and parts of other texts', /./],

@@ -74,7 +74,7 @@ test('a file removes a database, or all components, only with their names confir
       const file = fleet.write('without.yaml', web('v1'));
       await expect(fleet.run((options) => applyFile(file, { ...options, fleet: false }), 'c')).rejects.toThrow(/--confirm db$/);
       await fleet.run((options) => applyFile(file, { ...options, dryRun: true }));
-      expect(fleet.warnings.at(-1)).toMatch(/needs {2}--confirm db$/);
+      expect(fleet.warnings.at(-1)).toMatch(/this is refused: .*--confirm db$/);
       await fleet.world.apply({ kind: 'lose-hosts', hosts: ['c'] });
       await fleet.world.wait(60_000);
       await expect(fleet.apply(web('v1'))).rejects.toThrow(/--confirm db$/);

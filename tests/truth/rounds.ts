@@ -100,7 +100,7 @@ const decision = (kind: 'approve' | 'reject' | 'acknowledge'): Operation => ({
 export const OPERATIONS = {
   none: { sends: [], make: nothing },
   stop: { sends: ['planned-stop', 'restart'], make: ({ component }) => ({ kind: 'stop', component }), fits: isProgram },
-  scale: { sends: ['apply'], make: ({ component }) => ({ kind: 'scale-to-zero', component }), fits: isProgram },
+  scale: { sends: ['change', 'apply'], make: ({ component }) => ({ kind: 'scale-to-zero', component }), fits: isProgram },
   restart: { sends: ['restart-component'], make: ({ component }) => ({ kind: 'restart', component }) },
   apply: {
     sends: ['apply'],

@@ -1,5 +1,6 @@
 // Asks a person before a change returns to a withdrawn release. A script needs `--yes` for one that was rolled back.
-import { type PlannedRelease, warningsOfWithdrawn } from '@reknit/operations/apply';
+import { checkWithdrawn, type PlannedRelease } from '@reknit/host/agent';
+import { warningLines } from '@reknit/operations/apply';
 import { OperationError } from '@reknit/operations/common';
 import { ask, isAttended } from './ask.js';
 import { createTerminal } from './output/terminal.js';
@@ -11,7 +12,7 @@ export const mayAsk = (command: string | undefined, { yes, json, dryRun, cancel 
 
 /** @returns whether a question was answered with yes @throws OperationError unless none of them was withdrawn, or the answer is yes */
 export async function confirmReleases(releases: readonly PlannedRelease[]): Promise<boolean> {
-  const warnings = warningsOfWithdrawn(releases);
+  const warnings = warningLines(checkWithdrawn(releases, 'warn'));
   if (warnings.length === 0) return false;
   for (const warning of warnings) createTerminal(process.stderr).line(`  ${warning}`);
   const answer = await ask('  Deploy the withdrawn release? [y/N] ');

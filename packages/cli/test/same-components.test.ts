@@ -1,6 +1,6 @@
 import type { ProcessComponent } from '@reknit/kinds';
 import { expect, test } from 'vitest';
-import { areSameComponents } from '../../operations/src/cluster/layout/same-components.js';
+import { areSameComponents } from '../../host/src/agent/desired/same-components.js';
 import { componentOf, type RunOptions } from '../src/commands/run-component.js';
 
 const address = '127.0.0.1:8080';

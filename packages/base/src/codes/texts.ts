@@ -2,6 +2,7 @@
 // The text `{reason}` only classifies what another part of Reknit, or another program, has said.
 import { CAUSE_TEXTS } from '../generated/cause-texts.js';
 import { CAUSES } from './texts/causes.js';
+import { CHANGES } from './texts/changes.js';
 import { CLIENTS } from './texts/clients.js';
 import { CONDITIONS } from './texts/conditions.js';
 import { DATABASES } from './texts/databases.js';
@@ -27,6 +28,7 @@ export type Texts = typeof CONDITIONS &
   typeof TIMERS &
   typeof SCHEDULES &
   typeof REFUSALS &
+  typeof CHANGES &
   typeof DETAILS &
   typeof ERRORS;
 export type MessageCode = keyof Texts;
@@ -44,6 +46,7 @@ export const TEXTS: Texts = {
   ...TIMERS,
   ...SCHEDULES,
   ...REFUSALS,
+  ...CHANGES,
   ...DETAILS,
   ...ERRORS,
 };

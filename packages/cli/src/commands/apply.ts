@@ -3,7 +3,14 @@
 import { join, resolve } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { failedClosingSteps } from '@reknit/host/agent';
-import { CHANGE, type ChangeOptions, type ChangeResult, makeChange, NoCommonRollout } from '@reknit/operations/apply';
+import {
+  CHANGE,
+  type ChangeOptions,
+  type ChangeResult,
+  makeChange,
+  NoCommonRollout,
+  type PlannedChange,
+} from '@reknit/operations/apply';
 import {
   differingPasswords,
   failureOfChange,
@@ -39,11 +46,12 @@ const REQUEST = v.object({
   ...CALLERS_FILE.entries,
   change: CHANGE,
   dryRun: v.exactOptional(v.boolean()),
-  yes: v.exactOptional(v.boolean()),
-  confirm: v.exactOptional(v.pipe(v.array(v.string()), v.readonly())),
+  yes: v.optional(v.boolean()),
+  fingerprint: v.optional(v.string()),
+  confirm: v.optional(v.pipe(v.array(v.string()), v.readonly())),
 });
 type Request = v.InferOutput<typeof REQUEST>;
-type Planned = Parameters<Required<ChangeOptions>['onPlanned']>;
+type Planned = [plan: PlannedChange, warnings: readonly string[]];
 
 export function apply(flags: ChangeFlags): Promise<number> {
   if (flags.cancel === true || flags.file !== undefined) return show({ kind: flags.cancel ? 'cancel' : 'apply' }, flags);
@@ -81,8 +89,8 @@ async function changeOnHost(change: Request['change'], flags: ChangeFlags): Prom
   const { remote, wait = true } = flags;
   const options = { ...printingOptions(flags), change };
   if (mayAsk(change.kind, flags)) {
-    const { releases = [] } = await BEGIN_CHANGE.run({ ...options, ...remote?.origin, remote, dryRun: true });
-    options.yes = await confirmReleases(releases);
+    const { releases = [], plan } = await BEGIN_CHANGE.run({ ...options, ...remote?.origin, remote, dryRun: true });
+    if (await confirmReleases(releases)) Object.assign(options, { yes: true, fingerprint: plan?.fingerprint });
   }
   if (remote === undefined) return await changeHere(options);
   const begun = await BEGIN_CHANGE.run({ ...options, ...remote.origin, remote }, (plan) => options.onPlanned?.(...plan));
@@ -137,7 +145,8 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
       if (plan.changes.length === 0)
         return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} already declares this.`);
       cancelCommand = cancelCommandFor(plan.dataDir, flags);
-      showChanges(terminal, plan.changes, plan.releases);
+      // A rollout shows each step as it begins.
+      showChanges(terminal, { ...plan, ...plan.plan, steps: flags.dryRun === true ? plan.plan?.steps : [] });
       for (const warning of warnings) note(terminal, warning);
       if (flags.dryRun === true) terminal.line('  This was a dry run: nothing was changed.');
     },

@@ -25,7 +25,7 @@ export interface Typed {
 
 /** @returns the exit code, or undefined if the command is for this host alone */
 export async function runOnHosts(typed: Typed): Promise<number | undefined> {
-  const { target, database, isNearest, rollsOut, flags } = typed;
+  const { command, target, database, isNearest, rollsOut, flags } = typed;
   const host = flags.host ?? (database && (await otherHostOfDatabase(database)));
   const named = flags.data ?? (flags.file && (await directoryOfFile(flags.file)));
   const data = named ?? (isNearest ? nearestDirectory(undefined) : orElse(() => findCluster(undefined).dataDir, undefined));

@@ -1,7 +1,6 @@
 // The lines that name releases. Components with the same release share a line.
-import type { AgentStatus } from '@reknit/host/agent';
+import type { AgentStatus, PlannedRelease } from '@reknit/host/agent';
 import type { DeployedRelease } from '@reknit/model';
-import type { PlannedRelease } from '@reknit/operations/apply';
 import { dateTime } from '@reknit/operations/common';
 
 function linesOf<Each extends { readonly component: string }>(all: readonly Each[], describe: (each: Each) => string): string[] {

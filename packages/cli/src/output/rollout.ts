@@ -2,6 +2,7 @@
 
 import {
   type Change,
+  type ChangePlan,
   currentStep,
   drainedSubjects,
   failedClosingSteps,
@@ -11,7 +12,6 @@ import {
   type Step,
 } from '@reknit/host/agent';
 import { componentOf } from '@reknit/model';
-import type { PlannedRelease } from '@reknit/operations/apply';
 import { notRestarted } from '@reknit/operations/cluster';
 import { formatTimeLeft } from '@reknit/operations/common';
 import type { Progress } from '@reknit/rollout';
@@ -34,8 +34,7 @@ const KIND_WIDTH = 'refreshed'.length;
 
 export function showChanges(
   { line, paint }: Terminal,
-  changes: readonly Change[],
-  releases: readonly PlannedRelease[] = [],
+  { changes, releases = [], settings = [], steps = [] }: Pick<ChangePlan, 'changes'> & Partial<ChangePlan>,
 ): void {
   const nameOf = ({ component, causes }: Change): string => component ?? causes.join(', ');
   const width = Math.max(...changes.map((change) => nameOf(change).length));
@@ -43,7 +42,10 @@ export function showChanges(
     line(
       `  ${MARKS[change.kind]} ${pad(paint.bold(nameOf(change)), width)}  ${pad(change.kind, KIND_WIDTH)}  ${detailOf(change)}`,
     );
+  for (const { component, field, from = 'not set', to = 'not set', hosts } of settings)
+    line(`  setting  ${component}: ${field} from ${from} to ${to}${hosts === undefined ? '' : ` on ${hosts.join(', ')}`}`);
   for (const text of plannedReleaseLines(releases)) line(text);
+  for (const [at, step] of steps.entries()) line(`  step ${pad(`${at + 1}`, 3)} ${step.subject}: ${beginningOf(step)}`);
   line();
 }
 

@@ -12,6 +12,7 @@ import {
   mark,
   number,
   oneOf,
+  PLAN,
   RUN_OUTCOME,
   STEP,
   text,
@@ -47,6 +48,15 @@ export const AGENT_OUTPUTS = {
     changes: list(CHANGE),
     releases: v.optional(
       rows({ ...RELEASE, from: v.optional(object({ name: text(), path: text(), by: text() }, 'the one that ran before')) }),
+    ),
+    plan: v.optional(
+      object(
+        {
+          ...v.omit(v.object(PLAN.entries), ['revision', 'changes']).entries,
+          fingerprint: text('It differs between two plans that differ.'),
+        },
+        'What apply, scale or rollback has foreseen, for all hosts of the change.',
+      ),
     ),
     steps: list(STEP),
   }),

@@ -42,13 +42,14 @@ export function ActionButton(props: Props): JSX.Element | null {
   );
 }
 
-function Dialog({
+export function Dialog({
   asked,
   onConfirm,
   onClose,
 }: {
-  asked: Props;
-  onConfirm: (fields: FormData) => void;
+  asked: Omit<Props, 'action'>;
+  /** Without it the question cannot be confirmed. */
+  onConfirm: ((fields: FormData) => void) | undefined;
   onClose: () => void;
 }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -56,14 +57,14 @@ function Dialog({
   useLayoutEffect(() => dialog.current?.showModal(), []);
   return (
     <dialog ref={dialog} aria-labelledby={title} onClose={onClose}>
-      <form method="dialog" class="stack" onSubmit={(event) => onConfirm(new FormData(event.currentTarget))}>
+      <form method="dialog" class="stack" onSubmit={(event) => onConfirm?.(new FormData(event.currentTarget))}>
         <h2 id={title}>{asked.question}</h2>
         {asked.children}
         <div class="row end">
           <button type="button" onClick={() => dialog.current?.close()}>
             {t('Cancel')}
           </button>
-          <button type="submit" class={asked.kind === 'danger' ? 'danger' : 'primary'}>
+          <button type="submit" disabled={onConfirm === undefined} class={asked.kind === 'danger' ? 'danger' : 'primary'}>
             {asked.label}
           </button>
         </div>

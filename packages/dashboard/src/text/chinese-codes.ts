@@ -1,6 +1,7 @@
 // The Chinese text of every code. Only a Chinese reader's browser loads this file.
 import type { MessageCode } from '@reknit/base/codes';
 import { CAUSES } from './codes/causes.js';
+import { CHANGES } from './codes/changes.js';
 import { CLIENTS } from './codes/clients.js';
 import { CONDITIONS } from './codes/conditions.js';
 import { DATABASES } from './codes/databases.js';
@@ -26,6 +27,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...TIMERS,
   ...SCHEDULES,
   ...REFUSALS,
+  ...CHANGES,
   ...DETAILS,
   ...ERRORS,
 };

@@ -311,6 +311,22 @@ export const CHINESE = {
   'Roll back to revision {n}?': '回滚到修订版本 {n}？',
   'This applies all components of that revision on this host, not only this one.':
     '这会在本主机上应用该修订版本的所有组件，而不只是当前组件。',
+  'Host {name} is left out for now: {reason}': '暂不包括主机 {name}：{reason}',
+  'Nothing would change.': '不会有任何变化。',
+  'not set': '未设置',
+  Release: '版本',
+  Steps: '步骤',
+  'is added': '将被添加',
+  'is removed': '将被移除',
+  'is scaled': '将调整实例数',
+  'changes without a restart': '将被更改，无需重启',
+  'is reloaded': '将重新加载',
+  'is restarted': '将被重启',
+  'Start {name}': '启动 {name}',
+  'Stop {name}': '停止 {name}',
+  'Restart {name}': '重启 {name}',
+  'Reload {name}': '重新加载 {name}',
+  'Verify {name}': '验证 {name}',
   Log: '日志',
 
   // Databases

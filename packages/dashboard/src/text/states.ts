@@ -1,5 +1,6 @@
 // The word and the colour of each state that the agent reports.
 import type {
+  Change,
   HealthCondition,
   HostView,
   Incident,
@@ -87,4 +88,22 @@ export const OPERATION_LOOKS: Readonly<Record<Operation['state'], Look>> = {
   running: ['busy', 'Running'],
   succeeded: ['ok', 'Done'],
   failed: ['bad', 'Failed'],
+};
+
+export const CHANGE_KINDS: Readonly<Record<Change['kind'], Text>> = {
+  added: 'is added',
+  removed: 'is removed',
+  scaled: 'is scaled',
+  refreshed: 'changes without a restart',
+  reloaded: 'is reloaded',
+  restarted: 'is restarted',
+};
+
+export const STEP_ACTIONS: Readonly<Record<NonNullable<Rollout['steps']>[number]['action'], Text>> = {
+  'make-room': 'Stop {name}',
+  start: 'Start {name}',
+  restart: 'Restart {name}',
+  reload: 'Reload {name}',
+  probe: 'Verify {name}',
+  remove: 'Stop {name}',
 };

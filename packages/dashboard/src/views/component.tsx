@@ -18,6 +18,7 @@ import { clock, duration } from '../text/format.js';
 import { CONDITIONS, conditionLook, lookOf, ROLLOUTS } from '../text/states.js';
 import { t } from '../text/translate.js';
 import { Database } from './database.js';
+import { RollBack } from './roll-back.js';
 import { Rollout } from './rollout.js';
 
 const LINES_KEPT = 500;
@@ -191,32 +192,6 @@ function Revisions({ name, revisions, fleetRevisions, revision: inForce }: Compo
         ))}
       </ul>
     </Card>
-  );
-}
-
-function RollBack({ revision, isOfFleet }: { revision: number; isOfFleet: boolean }): JSX.Element {
-  return (
-    <ActionButton
-      label={t('Roll back')}
-      kind="small"
-      question={t('Roll back to revision {n}?', { n: revision })}
-      action={(fields) => ({ kind: 'rollback', revision, ...(fields.get('hosts') === 'all' && { fleet: true }) })}
-    >
-      <p>
-        {isOfFleet
-          ? t('This applies all components of that revision, not only this one.')
-          : t('This applies all components of that revision on this host, not only this one.')}
-      </p>
-      {isOfFleet && (
-        <label>
-          {t('Hosts')}
-          <select name="hosts">
-            <option value="all">{t('All hosts, in one rollout')}</option>
-            <option value="own">{t('Only this host')}</option>
-          </select>
-        </label>
-      )}
-    </ActionButton>
   );
 }
 

@@ -65,6 +65,7 @@ export {
 } from './desired/instance-names.js';
 export { type NamedRelease, nameOfRelease, type Release, releasesOf, type Withdrawal, withDeploy } from './desired/releases.js';
 export type { ApplyAnswer, ApplyRequest, Declaration } from './desired/rollout.js';
+export { areSameComponents } from './desired/same-components.js';
 export type { RolloutReport } from './desired/specification.js';
 export { withdrawnIn } from './desired/withdrawn.js';
 export { whyFencingFails } from './guards/fencing-proof.js';
@@ -72,6 +73,22 @@ export { inheritanceIn, recordInheritingPrograms } from './inheritance.js';
 export { hasKeeper, keeperEnvironment } from './keeper.js';
 export { type LastKnown, readLastKnown } from './last-known.js';
 export { machineSettingsOf } from './machine-checks.js';
+export { checkFailedJobs, checkPrimaries, fileWarnings, graveRemovals, unenforcedLimits } from './plan/checks.js';
+export {
+  type ChangePlan,
+  type Finding,
+  isRefusal,
+  type PlannedRelease,
+  type PlanRefusal,
+  type PlanRequest,
+  type WantedChange,
+} from './plan/contract.js';
+export { describeStay, stayingInstancesIn } from './plan/places.js';
+export { planChange } from './plan/planner.js';
+export { checkWithdrawn } from './plan/releases.js';
+export { fleetRevisions } from './plan/rollback.js';
+export { sayUnknownComponent } from './plan/scale.js';
+export { askHosts, componentsIn, type HostsAnswer, hostsOf, type Running, type Share } from './plan/shares.js';
 export type { AgentPlatform } from './platform.js';
 export { addressesIn, askForNames, type Peer, peerAt } from './remote/run-on-host.js';
 export {

@@ -16,8 +16,9 @@ export class OperationError extends Error {
   /** The code of docs/reference/codes.md, if the reason has one. */
   declare readonly detail?: Coded;
 
-  constructor(reason: Wording, cure: string, code: OperationErrorCode = 'failed', options?: ErrorOptions) {
-    super(`${typeof reason === 'string' ? reason : reason.text}; ${cure}`, options);
+  /** @param cure undefined if the reason names it */
+  constructor(reason: Wording, cure: string | undefined, code: OperationErrorCode = 'failed', options?: ErrorOptions) {
+    super(`${typeof reason === 'string' ? reason : reason.text}${cure === undefined ? '' : `; ${cure}`}`, options);
     this.code = code;
     if (typeof reason !== 'string') this.detail = reason;
   }

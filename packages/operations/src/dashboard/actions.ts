@@ -40,7 +40,7 @@ export type Begun = { readonly left?: readonly string[] } & (
 );
 
 type Order = 'approve' | 'restart';
-type PageChange = Change & { readonly fleet?: boolean };
+type PageChange = Change & { readonly fleet?: boolean; readonly fingerprint?: string };
 
 export interface ActionEntry<Input = object> {
   readonly input: v.GenericSchema<unknown, Input>;
@@ -106,9 +106,13 @@ export const ACTIONS = {
     run: ({ target }, { cluster, by }) =>
       changeRestraints(cluster, target, (agent, scope) => agent.resume({ ...scope, by })).then(pauseHas('ended', target)),
   }),
-  /** Without a revision it goes to the last one that differs. With `fleet` all hosts go back in one rollout. */
+  /** Without a revision it goes to the last one that differs. With `fleet` all hosts go back in one rollout. `fingerprint` is that of the confirmed plan. */
   rollback: action({
-    input: v.object({ revision: v.exactOptional(whole(Number.MAX_SAFE_INTEGER)), fleet: v.exactOptional(v.boolean()) }),
+    input: v.object({
+      revision: v.exactOptional(whole(Number.MAX_SAFE_INTEGER)),
+      fleet: v.exactOptional(v.boolean()),
+      fingerprint: v.exactOptional(NAME),
+    }),
     run: (input, actor) => rollOut({ ...input, kind: 'rollback' }, actor),
   }),
   'cancel-rollout': action({
@@ -188,7 +192,7 @@ async function rollOut(change: PageChange, { sources, by, isFollowed, report }: 
     const wait = restraint ?? (waitingFor && `waiting for ${waitingFor}`);
     report({ message: step && wait ? `${begun}; ${step.subject}: ${wait}` : begun, begun: { rollout, change } });
   };
-  const options = { data: config.dataDir, fleet: change.fleet === true, by, onProgress };
+  const options = { data: config.dataDir, fleet: change.fleet === true, fingerprint: change.fingerprint, by, onProgress };
   const result = await make(change, options).catch(advising(commandOf(change)));
   const failure = failureOfChange(change, result);
   if (failure !== undefined) throw new Refused('refused', failure);
@@ -202,6 +206,6 @@ export async function resumeHere(begun: Exclude<Begun, { host: string }>, actor:
   if ('order' in begun) return outcomeOfOrder(begun.order, await followOrder(orderOptions(begun.order, actor), begun.incident));
   const { rollout, change } = begun;
   const hosts = hostsFor(deploymentIn(actor.sources.config.dataDir), change);
-  const answer = { ...rollout, rollout, hosts: [], behind: [], shares: [], subjects: [] };
+  const answer = { ...rollout, rollout, hosts: [], behind: [] };
   return await rollOut(change, actor, (_, options) => follow(hosts, answer, options));
 }

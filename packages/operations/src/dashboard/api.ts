@@ -8,14 +8,27 @@
 import type { Coded } from '@reknit/base/codes';
 import type { EngineEvent } from '@reknit/engine';
 import type { Health, HealthCondition, SubjectState, SubjectStatus } from '@reknit/health';
-import type { Operation, Revision } from '@reknit/host/agent';
+import type { ChangePlan, Operation, Revision } from '@reknit/host/agent';
 import type { DeployedRelease, Incident } from '@reknit/model';
 import type { Pause } from '@reknit/repair';
 import type { Change, Progress, Rollout } from '@reknit/rollout';
 import type { Action } from './actions.js';
 import type { Refusal, RefusalCode } from './refusal.js';
 
-export type { Action, Change, Health, HealthCondition, Incident, Operation, Pause, Refusal, RefusalCode, Rollout, SubjectState };
+export type {
+  Action,
+  Change,
+  ChangePlan,
+  Health,
+  HealthCondition,
+  Incident,
+  Operation,
+  Pause,
+  Refusal,
+  RefusalCode,
+  Rollout,
+  SubjectState,
+};
 
 /** A `GET` takes `request` as its query, and a `POST` as a JSON body. Any status but 200 comes with a `Refusal`. */
 export interface Routes {
@@ -25,6 +38,8 @@ export interface Routes {
   'GET /api/incident': { request: { id: string }; response: IncidentDetail };
   /** `name` is that of a component, an instance or a member. */
   'GET /api/component': { request: { name: string }; response: ComponentDetail };
+  /** What the action `rollback` would do. The page sends its `fingerprint` with that. */
+  'GET /api/rollback-plan': { request: { revision?: number; fleet?: `${boolean}` }; response: ChangePlan };
   'GET /api/store/charts': { request: { after?: number }; response: Charts };
   'GET /api/store/shards': { request: Empty; response: Shards };
   /** The page sends the result as the header `X-Reknit-Store` with the routes and the stream of keys. */

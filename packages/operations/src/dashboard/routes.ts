@@ -2,7 +2,14 @@
 
 import { hostname } from 'node:os';
 import { withCodedFindings } from '@reknit/diagnosis';
-import { connectInProcess, type DashboardServer, type DashboardSources, type Grant, type Operation } from '@reknit/host/agent';
+import {
+  connectInProcess,
+  type DashboardServer,
+  type DashboardSources,
+  fleetRevisions,
+  type Grant,
+  type Operation,
+} from '@reknit/host/agent';
 import type { Command } from '@reknit/host/commands';
 import { nextCommand } from '@reknit/model';
 import * as v from 'valibot';
@@ -10,8 +17,9 @@ import { attachAgent } from '../cluster/agent/agent-launcher.js';
 import { subjectsNamed } from '../cluster/agent/agent-request.js';
 import { followOperation } from '../cluster/agent/follow.js';
 import { listRevisions } from '../cluster/deploy/apply.js';
-import { fleetRevisions } from '../cluster/deploy/rollback.js';
+import { hostsFor } from '../cluster/deploy/changed-hosts.js';
 import { connectTo } from '../cluster/deployment/connections.js';
+import { deploymentIn } from '../cluster/deployment/deployment.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { readAgentConfig } from '../cluster/layout/agent-config.js';
 import { orElse } from '../common/files.js';
@@ -58,6 +66,7 @@ const INPUTS = {
   incident: v.object({ id: NAME }),
   operation: v.object({ id: NAME, after: v.optional(whole(0), '0') }),
   component: v.object({ name: NAME }),
+  plan: v.object({ revision: v.optional(whole(1)), fleet: v.optional(v.picklist(['true', 'false'])) }),
   charts: v.object({ after: v.optional(whole(0), '0') }),
   login: v.object({ user: v.pipe(v.string(), v.nonEmpty()), password: v.string() }),
   keys: v.object({ ...PLACE, after: v.optional(KEY_ID), limit: LIMIT }),
@@ -100,9 +109,8 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
     sources.dispatch(command, canAct ? 'page' : 'viewer') as Promise<Operation>;
 
   async function act({ input, grant }: Call): Promise<ActionResult> {
-    // It is not recorded, because a viewer could otherwise push the real actions out of the record.
-    if (!grant.canAct) throw new Refused('read-only', 'this link is read-only; get one that can act with  reknit dashboard');
-    const asked = { at: Date.now(), by: `${grant.user} (dashboard)`, action: parseAction(input) };
+    // A viewer's attempt is not recorded, because it could otherwise push the real actions out of the record.
+    const asked = { at: Date.now(), by: actorOf(grant), action: parseAction(input) };
     const record = async (
       rest: Omit<RecordedAction, keyof typeof asked>,
       event: Parameters<ActionLog['add']>[1],
@@ -142,6 +150,12 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
         return { incident: shown, next: nextCommand(incident), logs: await logs.near(incident) };
       },
       'GET /api/component': ({ input }) => describeComponent(sources, checked(INPUTS.component, input).name),
+      'GET /api/rollback-plan': ({ input, grant }) => {
+        const { revision, fleet } = checked(INPUTS.plan, input);
+        // It makes every host check the revision, which a viewer must not cause.
+        const request = { change: { kind: 'rollback', revision }, by: actorOf(grant) } as const;
+        return hostsFor(deploymentIn(dataDir), { fleet: fleet === 'true' }).plan(request, 'show');
+      },
       'GET /api/store/charts': ({ input }) => chartsOf(history, checked(INPUTS.charts, input).after),
       'GET /api/store/shards': () => (endpoints.length === 0 ? NO_SHARDS : shards.use()()),
       'POST /api/store/login': async ({ input }) => {
@@ -175,6 +189,12 @@ export function createApi(sources: DashboardSources, redaction: Redaction, versi
       shards.close();
     },
   };
+}
+
+/** @throws Refused for a viewer */
+function actorOf({ user, canAct }: Grant): string {
+  if (!canAct) throw new Refused('read-only', 'this link is read-only; get one that can act with  reknit dashboard');
+  return `${user} (dashboard)`;
 }
 
 /** @throws Refused */

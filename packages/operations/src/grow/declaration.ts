@@ -1,11 +1,12 @@
 // Turns the reknit.yaml of a single machine into that of a fleet, and checks that an edited one still leads to the same data. It does no I/O.
+
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parseFile, valuesOf, withFields, withTransplant } from '@reknit/config/read';
+import { hostsOf } from '@reknit/host/agent';
 import { REKNIT_SCHEMA, type ReknitFile } from '@reknit/host/components';
 import { asRunnable, isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { instantiate } from '@reknit/launch';
-import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { componentsOn, hostIn } from '../cluster/layout/fleet-host.js';
 import { describeProblems } from '../cluster/layout/settings.js';
 import { isDatabase } from '../cluster/store/own-store.js';

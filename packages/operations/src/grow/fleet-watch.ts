@@ -1,14 +1,14 @@
 // What the growing machine sees of its fleet, through its own agent.
 
 import type { SubjectStatus } from '@reknit/health';
-import { isUnderWay } from '@reknit/host/agent';
+import { componentsIn, isUnderWay } from '@reknit/host/agent';
 import type { ReknitFile } from '@reknit/host/components';
 import { isStartedByAgent, type ProcessComponent } from '@reknit/kinds';
 import { componentOf } from '@reknit/model';
 import { VERIFICATION_DEFAULTS } from '@reknit/repair';
 import { Steadiness } from '@reknit/rollout';
 import { agentAt } from '../cluster/agent/site.js';
-import { componentsIn, hostsFor } from '../cluster/deploy/changed-hosts.js';
+import { hostsFor } from '../cluster/deploy/changed-hosts.js';
 import { deploymentIn } from '../cluster/deployment/deployment.js';
 import { unreachableError } from '../common/operation-error.js';
 import { uptimeMs } from '../common/sleep.js';

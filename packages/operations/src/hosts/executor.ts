@@ -1,9 +1,8 @@
 // Carries out the steps of a change of hosts. Each can be repeated, and ends only on fresh evidence.
 
 import { frontsOf } from '@reknit/config';
-import { AgentError, peerAt, type RosterHost } from '@reknit/host/agent';
+import { AgentError, hostsOf, peerAt, type RosterHost } from '@reknit/host/agent';
 import { askAgent } from '../cluster/agent/agent-request.js';
-import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { deploymentIn } from '../cluster/deployment/deployment.js';
 import { clusterIn } from '../cluster/deployment/find-cluster.js';
 import { drainHost } from '../cluster/fleet/moves.js';

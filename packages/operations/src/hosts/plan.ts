@@ -6,11 +6,9 @@
 import { hasKeptCopy } from '@reknit/engine';
 import { lostByChange, type RoleReport, refusalOfLoss } from '@reknit/failover';
 import { isServing, type Outage, outagesAfterStop } from '@reknit/health';
-import type { RosterHost } from '@reknit/host/agent';
+import { hostsOf, type RosterHost, stayingInstancesIn } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { lacksMajority, sayKeptFiles } from '@reknit/model';
-import { hostsOf } from '../cluster/deploy/present-hosts.js';
-import { stayingInstancesIn } from '../cluster/deploy/staying-files.js';
 import { plural } from '../common/format.js';
 import { OperationError } from '../common/operation-error.js';
 import type { HostChange } from './request.js';

@@ -2,7 +2,7 @@
 import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Change, Roster } from '@reknit/host/agent';
+import { type Change, hostsOf, type Roster } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
 import type { ProcessComponent } from '@reknit/kinds';
 import { isFront } from '@reknit/proxy';
@@ -10,7 +10,6 @@ import { replaceNodeFile } from '@reknit/runtime/node';
 import { withRecordedNames } from '../cluster/databases/instance-names.js';
 import { applyReadFile, type ChangeOptions, type ChangeResult } from '../cluster/deploy/apply.js';
 import { refuseOtherCluster, requireSameFleet } from '../cluster/deploy/fixed-settings.js';
-import { hostsOf } from '../cluster/deploy/present-hosts.js';
 import { deploymentIn } from '../cluster/deployment/deployment.js';
 import { invalidError, OperationError, systemReason } from '../common/operation-error.js';
 import { areEquivalent } from '../install/fleet-folder.js';

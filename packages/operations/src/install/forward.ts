@@ -2,7 +2,7 @@
 
 import { parseJson } from '@reknit/base';
 import { valuesOf, withSectionsOf } from '@reknit/config/read';
-import type { PlannedRelease } from '../cluster/deploy/planned-releases.js';
+import type { PlannedRelease } from '@reknit/host/agent';
 import { whyUnfinished } from '../cluster/deployment/growth-record.js';
 import { EXIT_OF, readFromEach, requireHost } from '../cluster/fleet/fleet-commands.js';
 import { invalidError, OperationError, reasonOf, unreachableError } from '../common/operation-error.js';

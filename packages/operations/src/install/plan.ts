@@ -2,10 +2,11 @@
 
 import { isIP } from 'node:net';
 import { isLoopback } from '@reknit/config';
+import { graveRemovals } from '@reknit/host/agent';
 import { type Problem, parseReknitFile, type ReknitFile } from '@reknit/host/components';
 import { hostCommand } from '../cluster/deploy/fixed-settings.js';
-import { graveRemovals, whyNotStartedFrom } from '../cluster/deploy/removals.js';
 import { whyUnfinished } from '../cluster/deployment/growth-record.js';
+import { whyNotStartedFrom } from '../cluster/start/keep-running.js';
 import { formatElapsed } from '../common/format.js';
 import { hostsInText } from '../hosts/request.js';
 import { type PortUse, portUsesIn } from '../machines/port-uses.js';

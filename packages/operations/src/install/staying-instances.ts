@@ -1,8 +1,9 @@
 // What an upgrade by `reknit install` says of instances that stay with their files, although their declarations would let them move.
+
 import { attempt } from '@reknit/base';
+import { describeStay } from '@reknit/host/agent';
 import { parseReknitFile } from '@reknit/host/components';
 import { componentOf, type KeptFiles, keepsHost } from '@reknit/model';
-import { describeStay } from '../cluster/deploy/staying-files.js';
 import type { PlannedHost } from './check-network.js';
 import type { RemoteHost } from './remote-host.js';
 

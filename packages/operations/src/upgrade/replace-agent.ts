@@ -29,7 +29,7 @@ import { readAgentConfig } from '../cluster/layout/agent-config.js';
 import { MAIN } from '../cluster/layout/installation.js';
 import { lastLineOf, orElse, textOf } from '../common/files.js';
 import { OperationError } from '../common/operation-error.js';
-import { sleep } from '../common/sleep.js';
+import { poll } from '../common/sleep.js';
 import { adoptSettings, readSettings } from './inherited-settings.js';
 import { compareVersions, describeVersion } from './order.js';
 
@@ -125,12 +125,9 @@ export async function replaceRunningAgent(dataDir: string, agent: AgentProcess, 
   const next = await startSuccessor(dataDir, agent);
   if (next === undefined) processes.signal(agent.process, 'SIGTERM');
   const hasExited = (): boolean => next !== undefined && processes.state(next) === 'gone';
-  const deadline = performance.now() + timeoutMs;
-  while (!hasExited() && performance.now() < deadline) {
-    const isNew = readAgentFile(dataDir)?.process.pid !== agent.process.pid;
-    if (isNew && (await isAgentRunning(dataDir))) return;
-    await sleep(POLL_MS);
-  }
+  const answers = async (): Promise<boolean> =>
+    readAgentFile(dataDir)?.process.pid !== agent.process.pid && (await isAgentRunning(dataDir));
+  if ((await poll(timeoutMs, async () => (hasExited() ? 'exited' : await answers()), POLL_MS)) === true) return;
   const log = agentLogPath(dataDir);
   if (!hasExited()) throw new OperationError('the new agent has not answered in time', `see ${log}`);
   const cause = `the new agent has exited: ${lastLineOf(log).replace(/^reknit agent: /, '')}`;

@@ -3,9 +3,9 @@
 
 import { subjectsOf } from '@reknit/config';
 import { inspectProgram, isJudgedByFiles } from '@reknit/examine';
+import { describeStay, stayingInstancesIn } from '@reknit/host/agent';
 import { keepsHost } from '@reknit/model';
 import { queryAgent } from '../cluster/agent/query-agent.js';
-import { describeStay, stayingInstancesIn } from '../cluster/deploy/staying-files.js';
 import { findCluster } from '../cluster/deployment/find-cluster.js';
 import { readAgentConfig } from '../cluster/layout/agent-config.js';
 

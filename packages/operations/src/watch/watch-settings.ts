@@ -95,11 +95,7 @@ export async function saveWatchSettings(dataDir: string, wanted: WatchSettings, 
   if (isRunning) {
     const { components = [], pages, backup, watch } = settings;
     const shares = [{ host: '', components, pages, backup, watch }];
-    await change(
-      hostsFor(deploymentIn(dataDir), {}),
-      { shares, scope: 'instances', readsLinks: false, basedOn: stored?.revision ?? 1 },
-      { by },
-    );
+    await change(hostsFor(deploymentIn(dataDir), {}), { kind: 'configure', shares, basedOn: stored?.revision ?? 1 }, { by });
   } else writeAgentConfig(dataDir, layout, settings);
   removeSecretFiles(folder, { dropped: before, kept: settings.pages });
   return settings;

@@ -14,7 +14,7 @@ export function createDispatch(parts: AgentParts & Peers, table: Record<string, 
   const operations = new LongOperations(parts.runtime, parts.config, parts.hasStopped);
   operations.resume((checkpoint) => table[checkpoint.kind]!.resume!(checkpoint as never, parts));
   const known = v.object({ kind: v.picklist(Object.keys(table)) });
-  return async (command, caller, connection) => {
+  const dispatch: Dispatch = async (command, caller, connection) => {
     const { kind } = parse(known, command);
     const entry = table[kind]!;
     if (!entry.callers.includes(caller))
@@ -31,8 +31,9 @@ export function createDispatch(parts: AgentParts & Peers, table: Record<string, 
     if (entry.runsOn === 'incident-host') input.id = findIncident(parts.engine.incidents(), input.id!).id;
     const level = caller === 'peer' && input.by !== undefined ? 'info' : 'debug';
     parts.runtime.log.log(level, 'runs a command', { kind, caller, by: input.by ?? '' });
-    return await entry.handle(input, { ...parts, ...connection, caller, operations });
+    return await entry.handle(input, { ...parts, ...connection, caller, operations, dispatch });
   };
+  return dispatch;
 }
 
 function parse<Value>(schema: v.GenericSchema<unknown, Value>, command: unknown): Value {

@@ -73,7 +73,7 @@ interface FleetCommands {
 
 /** Handlers reach the machine only through these, so they also run in virtual time. */
 export interface AgentParts {
-  readonly config: Pick<AgentConfig, 'dataDir' | 'nodes' | 'gossip' | 'isOfWatch'>;
+  readonly config: Pick<AgentConfig, 'dataDir' | 'nodes' | 'gossip' | 'roster' | 'isOfWatch'>;
   readonly engine: Engine;
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
@@ -105,6 +105,8 @@ export interface AgentParts {
 export interface Context extends AgentParts, Connection {
   readonly caller: Caller;
   readonly operations: LongOperations;
+  /** Runs another command of this agent. */
+  readonly dispatch: Dispatch;
 }
 
 export interface CommandEntry<Input = object, Result extends v.GenericSchema = v.GenericSchema> {

@@ -28,6 +28,7 @@ import { OPERATION } from './long-operations.js';
 import { findIncident, partOf, requireSubject } from './lookup.js';
 import { MOVE_COMMANDS, MOVE_STEP } from './move-commands.js';
 import { PASSWORD_COMMANDS } from './password-commands.js';
+import { PLAN_COMMANDS } from './plan-commands.js';
 import {
   APPLY_ANSWER,
   COPIES,
@@ -202,6 +203,7 @@ export const COMMANDS = {
     runsOn: 'component-host',
     handle: (input, { engine }) => onceShared(engine, { pauses: engine.resume(input) }),
   }),
+  ...PLAN_COMMANDS,
   /** Answers once the declaration is durable. The agent then works towards it. */
   apply: command({
     input: v.object({

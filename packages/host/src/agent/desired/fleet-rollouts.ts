@@ -2,7 +2,7 @@
 // to the other hosts.
 
 import { createHmac } from 'node:crypto';
-import { acceptedSecrets, deferred, type Millis } from '@reknit/base';
+import { acceptedSecrets, deferred, type Millis, pollFor } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { type DeclarationReport, isReporting, markOf } from '@reknit/health';
 import type { StoreClient } from '@reknit/model';
@@ -110,10 +110,10 @@ export class FleetRollouts {
     const other = this.#hosts().find(({ isHeard, report }) => isHeard && report?.stamp === undefined);
     if (other !== undefined && request.kind !== 'cancel')
       return { loop: `the agent of host ${other.name} was started without  fleet.remoteCommands` };
-    for (const deadline = clock.now() + CONTROLLER_WITHIN_MS; clock.now() < deadline; await sleep(clock, ASK_AGAIN_MS)) {
-      const reply = (await this.lead(request)) ?? (await this.#forward(request));
-      if (reply !== undefined) return reply;
-    }
+    const deadline = clock.now() + CONTROLLER_WITHIN_MS;
+    const pace = { pause: () => sleep(clock, ASK_AGAIN_MS), isOver: () => clock.now() >= deadline };
+    const reply = await pollFor(async () => (await this.lead(request)) ?? (await this.#forward(request)), pace);
+    if (reply !== undefined) return reply;
     throw new AgentError('refused', say('command.no-controller'));
   }
 

@@ -24,7 +24,7 @@ import { SMALL_HEAP } from '@reknit/runtime/save-memory';
 import { lastLineOf } from '../../common/files.js';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import { givenPlatform } from '../../common/platform.js';
-import { sleep } from '../../common/sleep.js';
+import { poll, sleep } from '../../common/sleep.js';
 import { readAgentConfig } from '../layout/agent-config.js';
 import { MAIN } from '../layout/installation.js';
 
@@ -238,15 +238,15 @@ async function startAgent(dataDir: string, processes: Processes, keptBy: KeptBy 
       ended.code = code ?? -1;
     },
   );
-  const deadline = performance.now() + CONNECT_WITHIN_MS;
-  for (;;) {
+  const look = async (): Promise<AgentConnection | undefined> => {
     // Two containers may start at once. This one's agent then exits, and says why.
-    const connection = isAgentOfOtherContainer(dataDir) ? undefined : await unlessProcess(await findAgent(dataDir), previous);
-    if (connection !== undefined) return connection;
-    if (ended.code !== undefined) throw cannotRun(dataDir, `ended with ${ended.code}`);
-    if (performance.now() > deadline) throw cannotRun(dataDir, `has not answered for ${CONNECT_WITHIN_MS / 1000} s`);
-    await sleep(CONNECT_POLL_MS);
-  }
+    const found = isAgentOfOtherContainer(dataDir) ? undefined : await unlessProcess(await findAgent(dataDir), previous);
+    if (found === undefined && ended.code !== undefined) throw cannotRun(dataDir, `ended with ${ended.code}`);
+    return found;
+  };
+  const connection = await poll(CONNECT_WITHIN_MS, look, CONNECT_POLL_MS);
+  if (connection === undefined) throw cannotRun(dataDir, `has not answered for ${CONNECT_WITHIN_MS / 1000} s`);
+  return connection;
 }
 
 /** Skips the agent that is dying. Any other will do, because a watchdog or another command may have started one first. */

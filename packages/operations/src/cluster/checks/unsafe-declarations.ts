@@ -2,14 +2,13 @@
 // arrive as they were typed. A new or changed component is refused. A deployed one goes on running and is listed, because its data
 // may lie in the folder `~`, and its clients may know no password.
 import { statSync } from 'node:fs';
-import { type AgentConfig, agentConfigPath } from '@reknit/host/agent';
+import { type AgentConfig, agentConfigPath, areSameComponents } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { objectionsTo } from '@reknit/programs';
 import { orElse } from '../../common/files.js';
 import { invalidError, type OperationError } from '../../common/operation-error.js';
 import { warnings } from '../../common/progress.js';
 import { readAgentConfig } from '../layout/agent-config.js';
-import { areSameComponents } from '../layout/same-components.js';
 import { lineOf, type Misreading, type ReadSettings } from '../layout/settings.js';
 import { notedMisreadings, noteMisreadings } from './misreading-note.js';
 

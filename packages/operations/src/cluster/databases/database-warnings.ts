@@ -1,5 +1,6 @@
 // Refuses a command that would lose something of a database by a stop or by a change of primary, or names what it gives up.
 
+import { say } from '@reknit/base/codes';
 import { addConfirm, describeLoss } from '@reknit/failover';
 import { type HealthEvidence, type SubjectStatus, stateIn } from '@reknit/health';
 import type { AgentConnection } from '@reknit/host/agent';
@@ -10,19 +11,10 @@ import { queryAgent } from '../agent/query-agent.js';
 import { declaredAt, type Site } from '../agent/site.js';
 
 export const describeUnreplicated = (component: string, text: string): string =>
-  `warning: the next primary of ${component} will not have ${text}`;
-
-const describeInPlace = (subject: string, kept: readonly string[]): string =>
-  `${subject} restarts without a switchover, to keep ${kept.join(', and ')}; writes pause meanwhile`;
+  `warning: ${say('change.unreplicated', { name: component, lost: text }).text}`;
 
 const describeUnsaved = (subject: string, why: string): string =>
   `warning: ${subject} cannot save its latest writes, because ${why}; fix that before its stop.grace ends, or they are lost`;
-
-const refuseUnsaved = (subject: string, why: string, pid: number | undefined): OperationError =>
-  new OperationError(
-    `nothing was stopped: ${subject} holds writes that no instance can save, because ${why}`,
-    `fix that and try again, or give them up with  kill -9 ${pid}`,
-  );
 
 type Stopped = readonly string[] | 'the host';
 
@@ -54,7 +46,8 @@ export async function databaseWarnings(site: Site | undefined, stopped: Stopped,
     const ofUnsaved = warningsOfUnsaved(own, isForced);
     const isReplaced = successors.some((each) => !isStoppedHere(each) && !isStoppedOnRequest(each, status?.evidence));
     if (kind === 'stop-fleet' || !isReplaced || own?.isPrimary !== true || own.unreplicated === undefined) return ofUnsaved;
-    if (kind === 'restart' && own.keepsUnreplicated === true) return [...ofUnsaved, describeInPlace(subject, own.unreplicated)];
+    if (kind === 'restart' && own.keepsUnreplicated === true)
+      return [...ofUnsaved, say('change.restart-in-place', { subject, kept: own.unreplicated.join(', and ') }).text];
     if (isForced || confirm.includes(component))
       return [...ofUnsaved, ...own.unreplicated.map((text) => describeUnreplicated(component, text))];
     throw new OperationError(
@@ -69,13 +62,7 @@ const isStoppedOnRequest = (name: string, evidence: HealthEvidence | undefined):
     report?.subjects.some((each) => each.subject === name && (stateIn(each) === 'stopped' || report.isStopping)),
   );
 
-/** What runs on one host, or on all. */
-export interface Running {
-  readonly components: readonly ProcessComponent[];
-  readonly subjects: readonly SubjectStatus[];
-}
-
-const instancesAmong = (components: Running['components'], stopped: Stopped) =>
+const instancesAmong = (components: readonly ProcessComponent[], stopped: Stopped) =>
   components
     .flatMap(({ name: component, replication: { peers = [], neverPromote = [] } = {} }) =>
       peers.map(({ subject }) => ({
@@ -89,22 +76,7 @@ const instancesAmong = (components: Running['components'], stopped: Stopped) =>
 /** @throws OperationError unless the stop is forced */
 function warningsOfUnsaved(own: SubjectStatus | undefined, isForced: boolean): readonly string[] {
   if (own?.whyUnsaved === undefined) return [];
-  if (!isForced) throw refuseUnsaved(own.subject, own.whyUnsaved, own.process?.pid);
-  return [describeUnsaved(own.subject, own.whyUnsaved)];
-}
-
-/** Says how a rollout treats the primaries of these components. The agent refuses a loss that is not confirmed. @throws OperationError */
-export function warningsOfRollout(
-  { components, subjects }: Running,
-  restarted: readonly string[],
-  confirm: readonly string[] = [],
-): readonly string[] {
-  return instancesAmong(components, restarted).flatMap(({ component, subject }) => {
-    const own = subjects.find((each) => each.subject === subject);
-    warningsOfUnsaved(own, false);
-    if (own?.isPrimary !== true || own.unreplicated === undefined) return [];
-    return own.keepsUnreplicated === true && !confirm.includes(component)
-      ? [describeInPlace(subject, own.unreplicated)]
-      : own.unreplicated.map((text) => describeUnreplicated(component, text));
-  });
+  if (isForced) return [describeUnsaved(own.subject, own.whyUnsaved)];
+  const { text } = say('change.unsaved-writes', { subject: own.subject, reason: own.whyUnsaved, pid: own.process?.pid });
+  throw new OperationError(`nothing was stopped: ${text}`, undefined);
 }

@@ -1,11 +1,12 @@
 // `apply --fleet` resolves the file's paths once, in its own folder. A host that has started from another folder would get a new data
 // directory for a database, although nobody has edited its place.
+
 import { isAbsolute, normalize, resolve } from 'node:path';
 import { valuesOf } from '@reknit/config/read';
+import { hostsOf } from '@reknit/host/agent';
 import { type ReknitFile, readReknitText } from '@reknit/host/components';
 import { invalidError } from '../../common/operation-error.js';
 import type { Hosts } from './changed-hosts.js';
-import { hostsOf } from './present-hosts.js';
 
 /** Whether a directory can be what a relative path means in some folder. */
 function endsIn(directory: string, relative: string): boolean {

@@ -9,6 +9,7 @@ import { subjectsOf } from '@reknit/config';
 import {
   type AgentConfig,
   agentConfigPath,
+  areSameComponents,
   type Declared,
   foundComponents,
   inheritedFrom,
@@ -41,7 +42,6 @@ import {
 } from './layout.js';
 import { configuredPlacementFlags, type PlacementFlags } from './placement-flags.js';
 import { withStartReleases } from './restored-releases.js';
-import { areSameComponents } from './same-components.js';
 import { configuredStorageFlags } from './storage-flags.js';
 
 /** Owners report exits at once, and declared probes have their own pace. So a watch looks seldom, which saves half of its CPU time. */

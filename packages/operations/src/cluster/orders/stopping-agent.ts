@@ -1,7 +1,7 @@
 // An agent answers the `down` of a fleet or of another host first, and exits afterwards. Until then it holds its directory.
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Millis } from '@reknit/base';
 import { isStopping } from '@reknit/host/agent';
+import { poll } from '../../common/sleep.js';
 import { hasLivingAgent } from '../deployment/last-up.js';
 
 /** It waits up to 20 s for its caller, and then for a store that has stopped. */
@@ -10,6 +10,5 @@ const LOOK_EVERY_MS: Millis = 20;
 
 /** Returns at once unless the agent was told to stop everything. The caller finds out if it is still there afterwards. */
 export async function awaitStoppingAgent(dataDir: string): Promise<void> {
-  const deadline = performance.now() + EXITS_WITHIN_MS;
-  while (isStopping(dataDir) && hasLivingAgent(dataDir) && performance.now() < deadline) await sleep(LOOK_EVERY_MS);
+  await poll(EXITS_WITHIN_MS, () => !isStopping(dataDir) || !hasLivingAgent(dataDir), LOOK_EVERY_MS);
 }

@@ -1,13 +1,13 @@
 // Compares what a command wants to run with what the directory's running agent was configured with.
 
 import { isDeepStrictEqual } from 'node:util';
+import { areSameComponents } from '@reknit/host/agent';
 import { invalidError } from '../../common/operation-error.js';
 import { type AgentSettings, configuredComponents, etcdIn, readAgentConfig } from '../layout/agent-config.js';
 import { changesKeyspacePorts } from '../layout/keyspace-ports.js';
 import type { Layout } from '../layout/layout.js';
 import { changesPlacementFlags } from '../layout/placement-flags.js';
 import { withDeclaredLinks } from '../layout/restored-releases.js';
-import { areSameComponents } from '../layout/same-components.js';
 import { changesStorageFlags } from '../layout/storage-flags.js';
 
 /** A command that declares no components attaches to those that run. */

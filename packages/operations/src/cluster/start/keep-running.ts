@@ -1,6 +1,6 @@
 // A new agent stops the programs that its file lacks. For a database, or for all programs, that takes a confirmed `apply`.
+import { graveRemovals } from '@reknit/host/agent';
 import { invalidError } from '../../common/operation-error.js';
-import { graveRemovals, whyNotStartedFrom } from '../deploy/removals.js';
 import { type AgentSettings, configuredComponents } from '../layout/agent-config.js';
 import { hasRunningPrograms } from '../layout/left-running.js';
 
@@ -25,3 +25,9 @@ export function withRunningDatabases<Settings extends Start>(
   tell(`warning: ${cause}, so the components stay as they are; change them with  reknit apply -f FILE`);
   return { ...given, components: present };
 }
+
+/** Returns the cause and the cure for a command that would start from a file with grave removals, and has no `--confirm`. */
+export const whyNotStartedFrom = (file: string, names: readonly string[]): readonly [cause: string, cure: string] => [
+  `${file} lacks the deployed ${names.join(', ')}`,
+  `start with the file that was deployed; only  reknit apply --confirm ${names.join(',')}  removes that`,
+];

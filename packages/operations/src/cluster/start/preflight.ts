@@ -6,8 +6,10 @@ import {
   AgentError,
   agentConfigPath,
   componentsDirectory,
+  fileWarnings,
   findPageProblems,
   readSecret,
+  unenforcedLimits,
 } from '@reknit/host/agent';
 import type { Problem, ReknitFile } from '@reknit/host/components';
 import { findOwnershipProblem } from '@reknit/host/own-directory';
@@ -22,7 +24,7 @@ import { checkCertificate, rememberedTls } from '../checks/check-certificate.js'
 import { requireOwnAddress, sharedPorts, startRefusals } from '../checks/check-start.js';
 import { refuseMissing, requireExecutables, withEnvFiles } from '../checks/executables.js';
 import { expressionWarnings } from '../checks/expression-warnings.js';
-import { fileWarnings, passwordFileWarnings } from '../checks/file-warnings.js';
+import { passwordFileWarnings } from '../checks/password-file.js';
 import {
   inUse,
   isListenedOn,
@@ -31,7 +33,6 @@ import {
   requireFreePorts,
   requireListenable,
 } from '../checks/ports.js';
-import { unenforcedLimits } from '../checks/unenforced-limits.js';
 import { unsafeSettingsOf } from '../checks/unsafe-declarations.js';
 import { withRecordedNames } from '../databases/instance-names.js';
 import { directoryToStart } from '../deployment/deployment.js';

@@ -3,15 +3,14 @@
 
 import { subjectsOf } from '@reknit/config';
 import { stopDependantsFirst } from '@reknit/engine';
+import { fileWarnings, unenforcedLimits } from '@reknit/host/agent';
 import { asRunnable, type ProcessComponent } from '@reknit/kinds';
 import type { RunningInstance } from '@reknit/programs';
 import { isFront } from '@reknit/proxy';
 import type { Runtime } from '@reknit/runtime';
 import { OperationError } from '../../common/operation-error.js';
 import { requireExecutables } from '../checks/executables.js';
-import { fileWarnings } from '../checks/file-warnings.js';
 import { requireFreeForComponents, requireListenable } from '../checks/ports.js';
-import { unenforcedLimits } from '../checks/unenforced-limits.js';
 import { leftInstances } from '../deployment/earlier-runs.js';
 import { readAgentConfig } from '../layout/agent-config.js';
 

@@ -1,8 +1,10 @@
 // Ensures that one name runs one program. A second `reknit run` under the name is refused, because attaching to the first program
 // would look as if the second one ran.
+
 import { join } from 'node:path';
 import { shellWord } from '@reknit/base';
 import { fillIn } from '@reknit/config';
+import { areSameComponents } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { Disk } from '@reknit/runtime';
 import { createNodeRuntime } from '@reknit/runtime/node';
@@ -11,7 +13,6 @@ import { isAgentRunning } from '../agent/agent-launcher.js';
 import { leftInstances } from '../deployment/earlier-runs.js';
 import { configuredComponents } from '../layout/agent-config.js';
 import { cannotWrite } from '../layout/layout.js';
-import { areSameComponents } from '../layout/same-components.js';
 
 /** @throws OperationError when this name is taken by another command, or by what an earlier one left running */
 export async function acquireRunLock(dataDir: string, component: ProcessComponent, disk: Disk): Promise<void> {

@@ -28,7 +28,7 @@ import { OperationError } from '../../common/operation-error.js';
 import { poll, sleep } from '../../common/sleep.js';
 import { AgentLauncher, isAgentRunning, type KeptBy } from '../agent/agent-launcher.js';
 import { checkCertificate, notesOfKeptTls, rememberedTls, stillPlain } from '../checks/check-certificate.js';
-import { passwordFileWarnings } from '../checks/file-warnings.js';
+import { passwordFileWarnings } from '../checks/password-file.js';
 import { describeLoss, describeRest, failureOf, NothingStarts } from '../checks/start-failures.js';
 import { type ClusterAccess, connectTo } from '../deployment/connections.js';
 import type { Deployment } from '../deployment/deployment.js';

@@ -1,10 +1,9 @@
 // A start leaves out what a rollback, a failed deploy or a fall-back has withdrawn, for as long as the file still declares just that.
 import { existsSync } from 'node:fs';
-import { type AgentConfig, withdrawnIn } from '@reknit/host/agent';
+import { type AgentConfig, areSameComponents, withdrawnIn } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
 import { withReleases } from '@reknit/programs';
 import { isFront } from '@reknit/proxy';
-import { areSameComponents } from '../layout/same-components.js';
 
 type Components = readonly ProcessComponent[];
 

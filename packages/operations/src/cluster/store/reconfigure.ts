@@ -143,12 +143,8 @@ function follow(client: Client, id: string, onStep: OnStep, deadline: number): {
   void watch();
   return {
     async planEnds() {
-      for (;;) {
-        const plan = await look();
-        if (plan === undefined) return;
-        if (uptimeMs() >= deadline) throw stillUnderWay(plan);
-        await sleep(LOOK_EVERY_MS);
-      }
+      if (!(await poll(deadline - uptimeMs(), async () => (await look()) === undefined, LOOK_EVERY_MS)))
+        throw stillUnderWay(last!);
     },
     stop() {
       open = false;

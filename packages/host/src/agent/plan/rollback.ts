@@ -1,63 +1,40 @@
-// Lists the revisions that a host remembers, and goes back to one of them.
-import { say } from '@reknit/base/codes';
-import {
-  agentConfigPath,
-  componentsOfRevision,
-  type NamedRelease,
-  type Revision,
-  readHistory,
-  readReleases,
-  releasesOf,
-} from '@reknit/host/agent';
+// The declaration that a rollback leads to.
+import { type Said, say } from '@reknit/base/codes';
 import type { ProcessComponent } from '@reknit/kinds';
 import { withReleases } from '@reknit/programs';
-import { pinned } from '@reknit/rollout';
-import { invalidError, OperationError } from '../../common/operation-error.js';
-import type { Running } from '../databases/database-warnings.js';
-import { deploymentIn, nearestDirectory } from '../deployment/deployment.js';
-import { areSameComponents } from '../layout/same-components.js';
-import { type ChangeOptions, type ChangeResult, change } from './change.js';
-import { componentsIn, type Hosts, hostsFor, type Share, sharedIn, withUnknownHosts } from './changed-hosts.js';
+import { filesChangedBy, pinned } from '@reknit/rollout';
+import { agentConfigPath } from '../desired/config-file.js';
+import { type Revision, readHistory } from '../desired/history.js';
+import { areSameComponents } from '../desired/same-components.js';
 import { withCommonVersions } from './common-versions.js';
+import { type PlanRefusal, refusal, type Target } from './contract.js';
 import { keptForBackups, withPresentBackups } from './present-backups.js';
-import { hostsOf, onPresentHosts } from './present-hosts.js';
-import { refusePassing, warningOfFiles } from './rollback-refusal.js';
-import { requireStayingFiles } from './staying-files.js';
-
-export interface History {
-  readonly dataDir: string;
-  /** The revision that is in force. */
-  readonly current: number;
-  /** The declarations are left out, because they may hold secrets. */
-  readonly revisions: readonly (Omit<Revision, 'components' | 'fleet'> & {
-    readonly isOfFleet?: true;
-    readonly releases: readonly NamedRelease[];
-  })[];
-}
-
-export function listRevisions(data: string | undefined): History {
-  const { dataDir, config } = deploymentIn(nearestDirectory(data));
-  const known = readReleases(agentConfigPath(dataDir));
-  const revisions = readHistory(agentConfigPath(dataDir)).map(({ components, fleet, ...rest }) => ({
-    ...rest,
-    releases: releasesOf(componentsOfRevision({ components, ...(fleet && { fleet }) }), known),
-    ...(fleet && { isOfFleet: true as const }),
-  }));
-  return { dataDir, current: config.revision ?? 1, revisions };
-}
+import { onPresentHosts } from './present-hosts.js';
+import { whyNotPassed } from './rollback-refusal.js';
+import {
+  componentsIn,
+  type HostsAnswer,
+  hostsOf,
+  type Running,
+  type Scope,
+  type Share,
+  sharedIn,
+  withUnknownHosts,
+} from './shares.js';
 
 /** Returns the revisions to which all hosts can go back together. */
 export const fleetRevisions = (dataDir: string): readonly number[] =>
-  earlierRevisions({ dataDir, own: '', isFleet: true }).map(({ revision }) => revision);
+  earlierRevisions(readHistory(agentConfigPath(dataDir)), undefined).map(({ revision }) => revision);
 
 /** Gives each host the components that it had in an earlier revision. `pages` and all backups stay as they are. */
-export async function rollBack(wanted: number | undefined, options: ChangeOptions): Promise<ChangeResult> {
-  const hosts = hostsFor(deploymentIn(nearestDirectory(options.data)), options);
-  const present = await hosts.ask({ kind: 'read' });
+export function targetOfRollback(
+  { config, isFleet }: Scope,
+  wanted: number | undefined,
+  present: HostsAnswer,
+): Target | PlanRefusal {
   // The share of one host does not show whether the others have changed.
   const hadOtherHosts = (shares: readonly Share[]): boolean =>
-    hosts.config.roster !== undefined &&
-    (!options.fleet || hostsIn(shares) !== hostsIn(withUnknownHosts(present.shares, present)));
+    config.roster !== undefined && (!isFleet || hostsIn(shares) !== hostsIn(withUnknownHosts(present.shares, present)));
   const asThen = ({ shares }: Earlier): readonly Share[] =>
     present.shares.map((share) => {
       if (hadOtherHosts(shares))
@@ -78,43 +55,36 @@ export async function rollBack(wanted: number | undefined, options: ChangeOption
   };
   const differs = (earlier: Earlier): boolean =>
     restored(earlier).some(({ components }, at) => !areSameComponents(components, present.shares[at]!.components));
-  const states = earlierRevisions(hosts);
+  const history = readHistory(agentConfigPath(config.dataDir));
+  const states = earlierRevisions(history, isFleet ? undefined : (config.gossip?.host ?? ''));
   const target = states.findLast((each) =>
     wanted === undefined ? each.outcome === 'applied' && differs(each) : each.revision === wanted,
   );
-  const history = readHistory(agentConfigPath(hosts.dataDir));
   const since = ({ revision }: Earlier): readonly Revision[] => history.filter((each) => each.revision > revision);
   const later = target === undefined ? states : states.slice(states.indexOf(target) + 1);
   // A revision that is asked for by its number may lie far back, but it must undo something.
   const asPresent = wanted === undefined ? later.find((each) => !differs(each)) : target && !differs(target) ? target : undefined;
-  if (asPresent !== undefined)
-    refusePassing({
-      passed: since(asPresent),
-      target:
-        target === undefined || target === asPresent
-          ? undefined
-          : { revision: target.revision, components: differingNames(restored(target), present.shares) },
-      isFleet: hosts.isFleet,
-    });
-  const [whose, orAlone] = options.fleet
-    ? [' of the fleet', ' , or go back on one host with  reknit rollback --host NAME']
-    : ['', ''];
-  if (target === undefined)
-    throw wanted === undefined
-      ? new OperationError(`no earlier revision${whose} differs from this one`, `see  reknit history${orAlone}`)
-      : invalidError(`revision ${wanted}${whose} is not in the history`, `see  reknit history${orAlone}`);
-  const warnings = [
-    ...warningOfUnfinished({ ...target, components: componentsIn(target.shares) }),
-    ...warningOfFiles(since(target)),
-    ...keptIn(target).map((name) => `warning: ${name} stays, because a rollback ends no backup; remove it with  reknit apply`),
+  const further =
+    target === undefined || target === asPresent
+      ? undefined
+      : { revision: target.revision, components: differingNames(restored(target), present.shares) };
+  const obstacle = asPresent && whyNotPassed({ passed: since(asPresent), target: further, isFleet });
+  if (obstacle !== undefined) return refusal('impossible', obstacle);
+  if (target === undefined) return refusalOfUnknown(wanted, isFleet);
+  const files = filesChangedBy(since(target).flatMap(({ changes }) => changes));
+  const findings = [
+    ...checkUnfinished(target),
+    ...(files.length === 0 ? [] : [say('change.files-stay', { files })]),
+    ...keptIn(target).map((name) => say('change.backup-stays', { name })),
   ];
   const shares = withUnknownHosts(restored(target), present);
-  const declared = componentsIn(shares);
-  await requireStayingFiles(hosts, declared);
-  const request = { shares, scope: 'everything', readsLinks: false, basedOn: present.revision, warnings } as const;
-  const { text: by, code } = say('revision.rollback', { by: options.by, revision: target.revision });
-  return await change(hosts, { ...request, code, declared, earlier: target.revision }, { ...options, by });
+  return { shares, declared: componentsIn(shares), earlier: target.revision, findings };
 }
+
+const refusalOfUnknown = (revision: number | undefined, isFleet: boolean): PlanRefusal =>
+  revision === undefined
+    ? refusal('impossible', say(isFleet ? 'change.no-earlier-fleet-revision' : 'change.no-earlier-revision'))
+    : refusal('invalid', say(isFleet ? 'change.unknown-fleet-revision' : 'change.unknown-revision', { revision }));
 
 function differingNames(one: readonly Share[], other: readonly Share[]): readonly string[] {
   const named = ({ components }: Share, name: string): readonly ProcessComponent[] =>
@@ -140,9 +110,9 @@ function acrossHostChange(earlier: readonly Share[], own: Share, present: readon
 
 type Earlier = Pick<Revision, 'revision' | 'outcome'> & { readonly shares: readonly Share[] };
 
-/** What the hosts ran before a revision counts too, because they may have got that one by one. */
-function earlierRevisions({ dataDir, own: host, isFleet }: Pick<Hosts, 'dataDir' | 'own' | 'isFleet'>): readonly Earlier[] {
-  const history = readHistory(agentConfigPath(dataDir));
+/** What the hosts ran before a revision counts too, because they may have got that one by one. @param host undefined for the whole fleet */
+function earlierRevisions(history: readonly Revision[], host: string | undefined): readonly Earlier[] {
+  const isFleet = host === undefined;
   const states = history.flatMap(({ revision, outcome, components, fleet }) => {
     const { shares, before } = (isFleet ? fleet : { shares: [{ host, components, pages: [] }] }) ?? {};
     return [...(before ? [{ ...before, outcome: 'applied' as const }] : []), ...(shares ? [{ revision, outcome, shares }] : [])];
@@ -152,7 +122,7 @@ function earlierRevisions({ dataDir, own: host, isFleet }: Pick<Hosts, 'dataDir'
 }
 
 /** An earlier version of a job, a migration for example, would not undo what the later one has done, so jobs stay as they are. */
-export function componentsToRestore(earlier: Running['components'], present: Running['components']): Running['components'] {
+function componentsToRestore(earlier: Running['components'], present: Running['components']): Running['components'] {
   const components = earlier.map(
     ({ fallBack: _, ...old }) => (old.policy.oneShot === true && present.find(({ name }) => name === old.name)) || old,
   );
@@ -161,14 +131,7 @@ export function componentsToRestore(earlier: Running['components'], present: Run
   return pinned(restored, { components: withReleases(present), pages: [] }).components;
 }
 
-export function warningOfUnfinished({
-  revision,
-  outcome,
-  components,
-}: Pick<Revision, 'revision' | 'outcome' | 'components'>): readonly string[] {
-  if (outcome === 'applied') return [];
-  const jobs = components.some(({ policy }) => policy.oneShot === true)
-    ? ', and a rollback does not run its version of a job'
-    : '';
-  return [`warning: revision ${revision} was never applied completely${jobs}`];
+function checkUnfinished({ revision, outcome, shares }: Earlier): readonly Said[] {
+  const hasJobs = componentsIn(shares).some(({ policy }) => policy.oneShot === true);
+  return outcome === 'applied' ? [] : [say(hasJobs ? 'change.never-applied-job' : 'change.never-applied', { revision })];
 }

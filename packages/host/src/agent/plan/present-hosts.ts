@@ -3,9 +3,6 @@
 import type { ProcessComponent } from '@reknit/kinds';
 import { isFront } from '@reknit/proxy';
 
-export const hostsOf = ({ replication, policy }: ProcessComponent): readonly string[] =>
-  replication?.peers.map(({ name }) => name) ?? policy.hosts ?? [];
-
 /** Returns the earlier version of a component, on the hosts of the present one. */
 export function onPresentHosts(earlier: ProcessComponent, present: ProcessComponent): ProcessComponent {
   if (isFront(present)) return present;

@@ -1,7 +1,7 @@
 // A rollback restores programs and settings. It neither ends the backup of a database, nor sends it to an earlier place or key.
 import { frontsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
-import { areSameComponents } from '../layout/same-components.js';
+import { areSameComponents } from '../desired/same-components.js';
 
 type Components = readonly ProcessComponent[];
 

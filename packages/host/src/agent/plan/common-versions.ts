@@ -1,9 +1,9 @@
 // A host may have tried a version alone when a revision of the fleet was made. A rollback must not bring that difference back.
 
 import { markOf } from '@reknit/health';
-import { nameOfRelease } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
-import type { Share } from './changed-hosts.js';
+import { nameOfRelease } from '../desired/releases.js';
+import type { Share } from './shares.js';
 
 type State = { readonly shares: readonly Share[] };
 

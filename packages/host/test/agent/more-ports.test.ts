@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { portsFor } from '../src/cluster/deploy/more-ports.js';
+import { portsFor } from '../../src/agent/plan/scale.js';
 
 test.each([
   [[8000], [8000, 8001, 8002, 8003]],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { refuseSplitRelease } from '../src/cluster/deploy/release-links.js';
+import { checkLinks } from '../../src/agent/plan/checks.js';
 
 const on = (...names: readonly (string | undefined)[]) =>
   names.map((name, at) => ({
@@ -8,7 +8,9 @@ const on = (...names: readonly (string | undefined)[]) =>
   }));
 
 test('a deploy is refused if the link was forgotten on one host', () => {
-  expect(() => refuseSplitRelease({ present: on('v1', 'v1'), wanted: on('v2', 'v1') })).toThrow('/0/v2 on h0, /1/v1 on h1');
+  expect(checkLinks(on('v1', 'v1'), on('v2', 'v1'))).toMatchObject([
+    { kind: 'impossible', text: expect.stringContaining('/0/v2 on h0, /1/v1 on h1') },
+  ]);
 });
 
 test.each([
@@ -16,5 +18,5 @@ test.each([
   ['each host names its releases', on('1201', '1202'), on('1301', '1302')],
   ['no release is recorded yet', on(undefined, undefined), on('1301', '1302')],
 ])('a deploy goes ahead if %s', (_, present, wanted) => {
-  expect(() => refuseSplitRelease({ present, wanted })).not.toThrow();
+  expect(checkLinks(present, wanted).filter((finding) => 'kind' in finding)).toEqual([]);
 });
