@@ -7,6 +7,7 @@ import { CLIENTS } from './texts/clients.js';
 import { CONDITIONS } from './texts/conditions.js';
 import { DATABASES } from './texts/databases.js';
 import { DETAILS } from './texts/details.js';
+import { DIFFERENCES } from './texts/differences.js';
 import { ERRORS } from './texts/errors.js';
 import { FACTS } from './texts/facts.js';
 import { MACHINE } from './texts/machine.js';
@@ -22,6 +23,7 @@ export type Texts = typeof CONDITIONS &
   typeof CAUSES &
   typeof CAUSE_TEXTS &
   typeof FACTS &
+  typeof DIFFERENCES &
   typeof REPAIRS &
   typeof MACHINE &
   typeof OWNERS &
@@ -40,6 +42,7 @@ export const TEXTS: Texts = {
   ...CAUSES,
   ...CAUSE_TEXTS,
   ...FACTS,
+  ...DIFFERENCES,
   ...REPAIRS,
   ...MACHINE,
   ...OWNERS,

@@ -18,6 +18,7 @@ const QUOTING =
 const QUOTED_SOURCES: readonly string[] = ['log', 'probe', 'database'];
 const SECTIONS: readonly (readonly [title: string, kinds: readonly string[]])[] = [
   ['Errors', ['error', 'output']],
+  ['What differs from the healthy time', ['difference']],
   ['Changes', ['change']],
   ['Probes', ['probe']],
   ['Waiting', ['waiting']],

@@ -13,7 +13,7 @@ import { Ago, Card, Fact } from './basics.js';
 type RootCause = NonNullable<HealthCondition['rootCause']>;
 
 /** A newer agent may name another source. */
-const SOURCES = ['log', 'probe', 'change', 'waiting', 'unchecked', 'system', 'history', 'database', 'driver'] as const;
+const SOURCES = ['log', 'differs', 'probe', 'change', 'waiting', 'unchecked', 'system', 'history', 'database', 'driver'] as const;
 
 function labelOf(source: string): string {
   const known = SOURCES.find((each) => each === source);

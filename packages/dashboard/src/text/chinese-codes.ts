@@ -6,6 +6,7 @@ import { CLIENTS } from './codes/clients.js';
 import { CONDITIONS } from './codes/conditions.js';
 import { DATABASES } from './codes/databases.js';
 import { DETAILS } from './codes/details.js';
+import { DIFFERENCES } from './codes/differences.js';
 import { ERRORS } from './codes/errors.js';
 import { FACTS } from './codes/facts.js';
 import { MACHINE } from './codes/machine.js';
@@ -21,6 +22,7 @@ export const CHINESE_CODES: Readonly<Record<MessageCode, string>> = {
   ...DATABASES,
   ...CAUSES,
   ...FACTS,
+  ...DIFFERENCES,
   ...REPAIRS,
   ...MACHINE,
   ...OWNERS,

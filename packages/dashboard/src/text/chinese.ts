@@ -224,6 +224,7 @@ export const CHINESE = {
   probe: '探针',
   system: '系统',
   change: '变更',
+  differs: '差异',
   waiting: '等待',
   unchecked: '未检查',
   'What it reports': '它报告的内容',

@@ -41,6 +41,8 @@ import { listenersAmong } from './habits.js';
 import { collectHost } from './host-facts.js';
 import type { DiskCheck } from './machine/disk-check.js';
 import { collectPeers, collectTakenPorts } from './network-facts.js';
+import { collectPicture, type PictureScope } from './picture/picture-facts.js';
+import { secureAddressesOf } from './picture/settings-look.js';
 import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
 import { programsOf } from './program-kind.js';
 import { hasServed, NEW_ERRORS_MS, type Recorder, type Run, suspectSince, versionOf } from './recorder.js';
@@ -82,6 +84,9 @@ export class FactCollection {
   readonly #pids: readonly number[];
   readonly #probe: AskedProbe | undefined;
   #facts: CauseFacts;
+  #processes: PictureScope['processes'] = {};
+  /** The examination is complete without this. */
+  #picture: Promise<void> | undefined;
   #naming: Promise<void> | undefined;
 
   /** It settles at once which process is meant, because the next one may be about to start. */
@@ -134,7 +139,7 @@ export class FactCollection {
     if (wasKilled(this.#facts) || (this.#facts.state === 'well' && this.#pids.length === 0)) return this.#facts;
     if (this.#request.exit !== undefined) await sleep(AFTER_EXIT_MS);
     const [mounts, descriptors] = [mountsOf(view), descriptorsOf(this.#pids)];
-    recorder.habits.noteProcesses(this.#pids, descriptors);
+    this.#processes = recorder.habits.noteProcesses(view, this.#pids, descriptors);
     if (recorder.habits.kind === 'proxy') this.#add({ isProxy: true });
     // If its sockets are not read in time, the addresses in its errors must still lead to the instances that listen there.
     const { listens, configured: declared } = recorder.habits;
@@ -152,6 +157,7 @@ export class FactCollection {
       this.#step(say('term.its-files'), this.#collectFiles(mounts)).then(() => this.#collectTimeline(mounts)),
       this.#step(say('term.its-connections'), this.#collectNetwork(descriptors, mounts)),
     ]);
+    await within(this.#deadline - SPARE_MS - performance.now(), this.#picture ?? Promise.resolve());
     if (this.#naming !== undefined) await within(this.#deadline - performance.now(), this.#naming);
     if (recorder.logs.skippedAt > this.#facts.since) this.unavailable.push('parts of its log: it writes more than is read');
     for (const { stuckOn } of [LOCAL, REMOTE]) if (stuckOn !== undefined) this.unavailable.push(`${stuckOn}: it does not answer`);
@@ -428,6 +434,10 @@ export class FactCollection {
       ...destinations,
     };
     this.#add({ traffic, settings: read && settingsOf(managed, files) });
+    const pictured = { view, habits: recorder.habits, pids: this.#pids, processes: this.#processes, descriptors, sockets, map };
+    this.#picture = collectPicture(this.#facts, { ...pictured, files: read, fleetAddresses }, (picture) =>
+      this.#add({ picture }),
+    ).catch((error: unknown) => void this.unavailable.push(`what differs from its healthy time: ${error}`));
     const probedOnes = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));
     const components = [...probedOnes, ...Object.keys(subjects)];
     const calls = {
@@ -444,6 +454,7 @@ export class FactCollection {
       seen,
       declared,
       probed: components,
+      secure: recorder.isOnlyWatched ? undefined : secureAddressesOf(view, files),
       isApart: network !== undefined,
       outgoing,
       usual: this.#usual()?.connections ?? [],

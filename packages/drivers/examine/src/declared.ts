@@ -102,7 +102,10 @@ export function addressesInFiles(texts: Iterable<string>): readonly string[] {
   return [...new Set(found)].slice(0, ADDRESSES_MAX);
 }
 
-/** The checksums are too short to identify a password. What the declaration varies by instance is left out. */
+/** It is too short to identify a password. */
+export const checksumOf = (value: string): string => createHash('sha256').update(value).digest('hex').slice(0, 3);
+
+/** What the declaration varies by instance is left out. */
 export function settingsOf(
   { instance, component, variables }: ExaminedInstance,
   files: ReadonlyMap<string, string>,
@@ -119,7 +122,5 @@ export function settingsOf(
     ...[...files].map(([path, text]) => [basename(path), text]),
     ...shared.slice(0, VARIABLES_MAX).map(([name, value]) => [`$${name}`, value]),
   ];
-  return Object.fromEntries(
-    all.map(([name, value = '']) => [name, createHash('sha256').update(value).digest('hex').slice(0, 3)]),
-  );
+  return Object.fromEntries(all.map(([name, value = '']) => [name, checksumOf(value)]));
 }

@@ -60,6 +60,8 @@ export interface TcpSocket {
   readonly state: 'listening' | 'connecting' | 'established' | 'closing';
   readonly localPort: number;
   readonly local: string;
+  /** In `local` both loopback addresses are 127.0.0.1. This tells them apart for a listener. */
+  readonly bound: string;
   readonly remote: string;
   /** The bytes that its process has not read, or the connections that a listener has not accepted. */
   readonly unread: number;
@@ -113,11 +115,13 @@ async function readTable(path: string): Promise<readonly TcpSocket[]> {
       const [, local = '', remote = '', state = '', queues = '', , retransmits = '', , , inode = '0'] = line.trim().split(/ +/);
       // The kernel goes on sending what a process wrote before it closed the socket.
       if (inode === '0' && /^0*$/.test(retransmits)) return [];
+      const bound = spelledAddressIn(local);
       return {
         target: `socket:[${inode}]`,
         state: STATES[state] ?? 'closing',
         localPort: portIn(local),
-        local: addressIn(local),
+        local: canonicalAddress(bound),
+        bound,
         remote: addressIn(remote),
         unread: Number.parseInt(queues.slice(9), 16),
         retransmits: Number.parseInt(retransmits, 16),
@@ -128,12 +132,14 @@ async function readTable(path: string): Promise<readonly TcpSocket[]> {
 const portIn = (field: string): number => Number.parseInt(field.slice(-4), 16);
 
 /** The table prints each 32-bit word of an address in the host's byte order. */
-export function addressIn(field: string): string {
+function spelledAddressIn(field: string): string {
   const bytes = Buffer.from(field.slice(0, -5).replace(/^0{16}FFFF0000/, ''), 'hex').swap32();
   const host =
     bytes.length === 4 ? bytes.join('.') : new URL(`http://[${bytes.toString('hex').match(/..../g)?.join(':')}]`).hostname;
-  return canonicalAddress(`${host}:${portIn(field)}`);
+  return `${host}:${portIn(field)}`;
 }
+
+export const addressIn = (field: string): string => canonicalAddress(spelledAddressIn(field));
 
 export interface OwnSockets {
   readonly listening: readonly TcpSocket[];

@@ -23,6 +23,7 @@ import {
 import type { ProcessInstance, Secrets } from '@reknit/launch';
 import { isLiving, type Mount, machineBoot, readMounts, readText } from '@reknit/linux';
 import type {
+  BaseFact,
   ClientEvidence,
   Examination,
   ExaminationRequest,
@@ -38,6 +39,7 @@ import type { ProcessIdentity, Runtime, Timer } from '@reknit/runtime';
 import { machineId } from './addresses.js';
 import { CallSurvey } from './calls/call-survey.js';
 import { ServiceMap } from './calls/service-map.js';
+import { readUnixSockets } from './calls/socket-tables.js';
 import { trafficOf } from './calls/traffic.js';
 import { FactCollection } from './collect-facts.js';
 import { declaredPaths } from './declared.js';
@@ -50,6 +52,10 @@ import { ListenerWatch } from './listener-watch.js';
 import type { DiskCheck } from './machine/disk-check.js';
 import type { MachineService } from './machine/survey.js';
 import { readOpenFiles } from './open-files.js';
+import { onsetOf } from './picture/picture-facts.js';
+import { PictureFiles } from './picture/picture-files.js';
+import { PictureKeeper } from './picture/picture-keeper.js';
+import type { Tables } from './picture/socket-look.js';
 import { lookAtPolls } from './polls.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -70,7 +76,9 @@ export interface KnownTrees {
 }
 
 export interface ExaminerOptions {
-  readonly runtime: Pick<Runtime, 'clock' | 'log'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'log' | 'disk'>;
+  /** The pictures of the healthy time are kept here. */
+  readonly directory: string;
   readonly instruments: Instruments;
   readonly bySubject: ReadonlyMap<string, ExaminedInstance>;
   readonly processOf: (subject: string) => ProcessIdentity | undefined;
@@ -133,6 +141,8 @@ export class Examiner {
   readonly #options: ExaminerOptions;
   readonly #stamp: () => number;
   readonly #recorders: Map<string, Recorder> = new Map();
+  readonly #pictures: PictureFiles;
+  readonly #keepers: WeakMap<Recorder, PictureKeeper> = new WeakMap();
   readonly #calls: CallSurvey = new CallSurvey();
   #map: { readonly at: number; readonly map: ServiceMap } | undefined;
   readonly #listeners: ListenerWatch = new ListenerWatch();
@@ -144,6 +154,7 @@ export class Examiner {
   constructor(options: ExaminerOptions) {
     this.#options = options;
     this.#stamp = steadyStamp(options.runtime.clock);
+    this.#pictures = new PictureFiles(options.runtime.disk, options.directory);
   }
 
   /** A process of the subject was started or adopted. */
@@ -257,6 +268,7 @@ export class Examiner {
       const cause = isOwnEnd ? run.lastCause : findRootCause(facts);
       if (request.caller === undefined) run.lastCause = cause;
       if (cause !== undefined) recorder.held = { name: cause.name, at: facts.at };
+      if (!isOwnEnd) this.#noteFailure(view, recorder, facts, { base, cause });
       recorder.standing = inDisk(cause) ?? (isRelieved(facts) ? 'none' : recorder.standing);
       const ruledOut = cause === undefined && facts.state !== 'well' ? ruledOutIn(facts)?.text : undefined;
       const unavailable = collection.unavailable.map((text) => redact(text));
@@ -281,7 +293,26 @@ export class Examiner {
     }
   }
 
+  /** One that is only asked about a caller's failure goes on learning, unless it has changed. */
+  #noteFailure(
+    view: SubjectView,
+    recorder: Recorder,
+    facts: CauseFacts,
+    found: { base: readonly BaseFact[]; cause: RootCause | undefined },
+  ): void {
+    const onset = onsetOf(facts);
+    const hasChanged = found.base.some(({ kind, isCalm }) => (kind === 'difference' || kind === 'error') && !isCalm);
+    if (onset === undefined || this.#state === 'ended' || (facts.caller !== undefined && !hasChanged)) return;
+    this.#keepers.get(recorder)?.noteTrouble(onset, facts.at);
+    const { name, location, blamed } = found.cause ?? {};
+    const namesNobody = name === 'new-error' || (location === 'dependency' && blamed === undefined);
+    if (namesNobody && facts.state !== 'exited' && recorder.habits.kind === undefined && !facts.isDatabase)
+      this.#calls.watchFailing({ view, recorder }, facts.at);
+  }
+
   end(): void {
+    if (this.#state !== 'ended')
+      for (const recorder of this.#recorders.values()) this.#keepers.get(recorder)?.save(this.#stamp());
     this.#state = 'ended';
     this.#calls.end();
     this.#listeners.end();
@@ -315,10 +346,12 @@ export class Examiner {
   }
 
   #recorderOf(subject: string): Recorder {
-    return this.#recorders.getOrInsertComputed(
-      subject,
-      () => new Recorder(this.#viewOf(subject), this.#options.instruments, this.#stamp),
-    );
+    return this.#recorders.getOrInsertComputed(subject, () => {
+      const view = this.#viewOf(subject);
+      const recorder = new Recorder(view, this.#options.instruments, this.#stamp);
+      this.#keepers.set(recorder, new PictureKeeper(view, recorder, this.#pictures, this.#stamp()));
+      return recorder;
+    });
   }
 
   #viewOf(subject: string): SubjectView {
@@ -393,7 +426,7 @@ export class Examiner {
     const mountsNow = (): readonly Mount[] => (mounts ??= readMounts());
     let turnAt = performance.now();
     for (const [subject, recorder] of this.#recorders) {
-      if (!this.#options.bySubject.has(subject)) this.#recorders.delete(subject);
+      if (!this.#options.bySubject.has(subject)) this.#forget(subject);
       else if ((isDue && (!recorder.isOnlyWatched || round % WATCHED_EVERY_ROUNDS === 0)) || recorder.isYoung)
         await recorder.sample(this.#viewOf(subject), mountsNow);
       else if (isDue && recorder.isWriting) await recorder.readLogs(this.#viewOf(subject), true);
@@ -401,16 +434,35 @@ export class Examiner {
     }
     this.#followListeners(isDue);
     await this.#finishSurveys();
+    if (isDue && this.#state !== 'ended') this.#keepPictures();
     const isLearning = round % WATCHED_EVERY_ROUNDS === 0 || this.#recorders.values().some(({ isYoung }) => isYoung);
     if (isDue && isLearning && this.owned.size > 0) await this.#calls.look(new ServiceMap(this.#neighbours()), this.#stamp());
+  }
+
+  #forget(subject: string): void {
+    this.#recorders.delete(subject);
+    this.#pictures.removeOldest((each) => this.#options.bySubject.has(each));
+  }
+
+  /** A failure that only its clients show is not examined once they have left, and is still no healthy time. */
+  #keepPictures(): void {
+    const now = this.#stamp();
+    for (const [subject, recorder] of this.#recorders) {
+      const failure = this.clientEvidence(subject).find((each) => each.treatment !== 'serves');
+      if (failure === undefined) this.#keepers.get(recorder)?.saveIfDue(now, recorder.run.startedAt);
+      else this.#keepers.get(recorder)?.noteTrouble(failure.since, now);
+    }
   }
 
   /** The table has a line for every probe of the last minute, so it is read once for all instances. */
   async #finishSurveys(): Promise<void> {
     const waiting = [...this.#recorders.values()].filter(({ habits }) => habits.needsSockets);
-    const sockets = waiting.every(({ habits }) => habits.network !== undefined) ? [] : await readSockets();
-    for (const { habits } of waiting)
-      habits.finishSurvey(habits.network === undefined ? sockets : await readSockets(habits.network.pid));
+    const tables = new Map<number | undefined, Tables>();
+    for (const { habits } of waiting) {
+      const pid = habits.network?.pid;
+      if (!tables.has(pid)) tables.set(pid, { tcp: await readSockets(pid), unix: readUnixSockets(pid ?? 'self') });
+      habits.finishSurvey(tables.get(pid)!, this.#recentMap());
+    }
     await lookAtPolls([...this.#recorders.values()].map(({ habits }) => habits.polls));
   }
 }

@@ -1,14 +1,16 @@
-// What an instance does while it is well: the files that it writes, the peers that it calls, and what its threads wait for.
+// What an instance does while it is well: the files that it writes, and the peers that it calls. Each survey adds a look to its picture.
 import { basename, dirname } from 'node:path';
-import type { ThreadWaits } from '@reknit/diagnosis/causes';
-import { isBelow, isKernelPath, type Mount, mountOf, readLink, userOf } from '@reknit/linux';
+import { type Look, Picture } from '@reknit/diagnosis/causes';
+import { isBelow, isKernelPath, type Mount, mountOf, readLink } from '@reknit/linux';
 import { beforeRotation, isNamedAccessLog } from './access-logs.js';
 import { reachedAt, unixListenersOf } from './addresses.js';
+import type { ServiceMap } from './calls/service-map.js';
 import { declaredPaths } from './declared.js';
 import { type Descriptor, descriptorsOf, isWritable, ownSockets, type TcpSocket } from './descriptors.js';
+import { machineLook, processLook } from './picture/process-look.js';
+import { socketLook, type Tables } from './picture/socket-look.js';
 import { Polls } from './polls.js';
-import { descriptorLimitOf, waitsOf } from './process-facts.js';
-import { kindOf, type ProgramKind, processNamesOf } from './program-kind.js';
+import { kindOf, type ProgramKind } from './program-kind.js';
 import { type OwnNetwork, outputOf, type SubjectView } from './subject-view.js';
 
 const FILES_MAX = 64;
@@ -20,10 +22,9 @@ const MOUNTS_MAX = 12;
 const isLog = (path: string): boolean =>
   !/^\d+\./.test(basename(path)) && /(?:[._]log|\.err|\.out)$|\/logs?\/[^/]+\.(?:txt|json|jsonl)$/.test(path);
 
-interface Behaviour {
-  readonly at: number;
-  readonly waits: ThreadWaits;
-  readonly connections: readonly string[];
+interface Surveyed extends Look {
+  /** The far end of each of its connections. It is not stored, because addresses may have changed hands by the next agent. */
+  readonly connections?: readonly string[];
 }
 
 /** Returns the addresses at which these listening sockets, and the Unix sockets among these descriptors, are reached. */
@@ -68,13 +69,14 @@ export class Habits {
   uid: number | undefined;
   descriptorLimit: number | undefined;
   mounts: readonly Mount[] = [];
-  /** The last few, because a failure may have begun before a probe has shown it. */
-  #behaviours: readonly Behaviour[] = [];
+  picture: Picture<Surveyed> = new Picture();
   readonly polls: Polls = new Polls();
   #outgoing: readonly TcpSocket[] = [];
   #leader: number | undefined;
   #sockets = '';
-  #unfinished: (Omit<Behaviour, 'connections'> & { readonly descriptors: readonly Descriptor[] }) | undefined;
+  #unfinished: { readonly look: Look; readonly view: SubjectView; readonly descriptors: readonly Descriptor[] } | undefined;
+  /** What its sockets showed when they last changed. */
+  #ofSockets: Omit<Surveyed, 'at'> = { connections: [] };
 
   #processNames: readonly string[] = [];
 
@@ -82,23 +84,25 @@ export class Habits {
     return kindOf(this.#processNames, this.ports);
   }
 
-  usualBefore(moment: number): Behaviour | undefined {
-    return this.#behaviours.findLast(({ at }) => at <= moment);
+  usualBefore(moment: number): Surveyed | undefined {
+    return this.picture.all.findLast(({ at, connections }) => at <= moment && connections !== undefined);
   }
 
-  survey(view: SubjectView, mounts: readonly Mount[], at: number): void {
+  /** @param known what is measured anyway */
+  survey(view: SubjectView, mounts: Readonly<Record<'seen' | 'ofMachine', readonly Mount[]>>, known: Look): void {
     const pids = view.pids();
     const descriptors = descriptorsOf(pids);
-    this.noteProcesses(pids, descriptors);
-    this.mounts = this.ownMounts(view, mounts);
+    const processes = this.noteProcesses(view, pids, descriptors);
+    this.mounts = this.ownMounts(view, mounts.seen);
     this.network = view.owned?.network;
     this.hasInnerCheck = this.network !== undefined && view.owned?.healthCheck !== undefined;
     this.#leader = pids[0];
-    const waits = waitsOf(pids);
+    const shared = this.mounts.filter(({ path }) => mounts.ofMachine.some((each) => each.path === path));
+    const look = { ...known, ...processes, ...machineLook(view, shared) };
     const sockets = descriptors.flatMap(({ target }) => (target.startsWith('socket:') ? [target] : [])).join();
-    if (sockets === this.#sockets) this.#note({ at, waits, connections: this.#behaviours.at(-1)?.connections ?? [] });
+    if (sockets === this.#sockets) this.#note(look);
     else {
-      this.#unfinished = { at, waits, descriptors };
+      this.#unfinished = { look, view, descriptors };
       this.sockets = descriptors.filter(({ target }) => target.startsWith('socket:'));
     }
     this.#sockets = sockets;
@@ -109,14 +113,15 @@ export class Habits {
     return this.#unfinished !== undefined;
   }
 
-  finishSurvey(sockets: readonly TcpSocket[]): void {
+  finishSurvey(tables: Tables, map: ServiceMap): void {
     if (this.#unfinished === undefined) return;
-    const { at, waits, descriptors } = this.#unfinished;
+    const { look, view, descriptors } = this.#unfinished;
     this.#unfinished = undefined;
-    const { listening, outgoing, incoming } = ownSockets(sockets, descriptors);
+    const { listening, outgoing, incoming } = ownSockets(tables.tcp, descriptors);
     this.hasClients = incoming.length > 0;
     this.#outgoing = outgoing;
-    this.#note({ at, waits, connections: outgoing.map(({ remote }) => remote) });
+    this.#ofSockets = { ...socketLook(view, descriptors, tables, map), connections: outgoing.map(({ remote }) => remote) };
+    this.#note(look);
     const listeners = [descriptors[0]?.pid, ...listening.map(({ target }) => target)].join();
     if (listeners === this.#listeners && this.listens.length > 0) return;
     this.#listeners = listeners;
@@ -124,25 +129,28 @@ export class Habits {
     this.listens = [...new Set([...listenersAmong(listening, descriptors, this.network), ...this.listens])].slice(0, LISTENS_MAX);
   }
 
-  #note(behaviour: Behaviour): void {
-    this.notePeers(behaviour.connections);
-    this.polls.noteSurvey(this.#leader, { at: behaviour.at, outgoing: this.#outgoing, networkPid: this.network?.pid });
-    this.#behaviours = [...this.#behaviours.slice(-7), behaviour];
+  #note(look: Look): void {
+    this.notePeers(this.#ofSockets.connections ?? []);
+    this.polls.noteSurvey(this.#leader, { at: look.at, outgoing: this.#outgoing, networkPid: this.network?.pid });
+    this.picture.add({ ...look, ...this.#ofSockets });
   }
 
   notePeers(addresses: readonly string[]): void {
     this.peers = [...new Set([...addresses, ...this.peers])].slice(0, PEERS_MAX);
   }
 
-  noteProcesses(pids: readonly number[], descriptors: readonly Descriptor[]): void {
-    if (pids[0] === undefined) return;
+  /** Returns their part of a look. */
+  noteProcesses(view: SubjectView, pids: readonly number[], descriptors: readonly Descriptor[]): Omit<Look, 'at'> {
+    if (pids[0] === undefined) return {};
     const files = descriptors.filter(({ target }) => target.startsWith('/') && !isKernelPath(target)).slice(0, FILES_MAX);
     this.written = [...new Set([...this.written, ...files.filter(isWritable).map(({ target }) => target)])].slice(-FILES_MAX);
     this.#outputs = files.flatMap(({ number, target }) => (number === '1' || number === '2' ? target : []));
     this.realCwd = readLink(`/proc/${pids[0]}/cwd`) || this.realCwd;
-    this.#processNames = processNamesOf(pids);
-    this.uid = pids.map(userOf).find((uid) => uid > 0);
-    this.descriptorLimit = descriptorLimitOf(pids.at(-1)!) || undefined;
+    const look = processLook(view, pids);
+    this.#processNames = Object.keys(look.processes ?? {});
+    this.uid = look.uid || undefined;
+    this.descriptorLimit = look.descriptorLimit;
+    return look;
   }
 
   /** A program that runs in the root directory does not own the whole host. */

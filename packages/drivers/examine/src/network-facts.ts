@@ -13,6 +13,7 @@ import {
   type PeerFacts,
   portOf,
   says,
+  tlsFailure,
 } from '@reknit/diagnosis/causes';
 import { askCertificate, askTcp, REMOTE, serverAt, within } from '@reknit/linux';
 import type { RootCause } from '@reknit/model';
@@ -22,6 +23,7 @@ import { readTcpCounter } from './socket-facts.js';
 
 const CONTACTS_MAX = 4;
 const PORTS_MAX = 64;
+const HTTPS_PORT = 443;
 /** The kernel repeats an unanswered SYN after a second, and counts it if that packet cannot leave the host. */
 const CONNECT_MS: Millis = 1150;
 
@@ -30,6 +32,8 @@ export interface KnownPeers {
   readonly declared: readonly string[];
   /** The addresses of components, whose own probes say more than a connection would. */
   readonly probed: readonly string[];
+  /** Those that are declared to speak TLS. It is absent for a service that is only watched, whose peers get no handshake. */
+  readonly secure: readonly string[] | undefined;
   /** It has a network of its own, in which names and the loopback mean something else than to the agent. */
   readonly isApart?: boolean;
   readonly outgoing: readonly TcpSocket[];
@@ -42,18 +46,21 @@ export interface KnownPeers {
 
 export function collectPeers(
   errors: readonly LoggedError[],
-  { seen, declared, probed, isApart, outgoing, usual, clockOffsetMs = 0, earlier }: KnownPeers,
+  { seen, declared, probed, secure, isApart, outgoing, usual, clockOffsetMs = 0, earlier }: KnownPeers,
 ): Promise<readonly PeerFacts[]> {
   const mentioned = [earlier?.blamed?.name, ...errors.flatMap((error) => [...addressesIn(error), hostNameIn(error)])];
   const isMentioned = (address: string): boolean => mentioned.includes(address) || mentioned.includes(hostOf(address));
-  const wantsCertificate =
-    earlier?.name === certificateExpired.name || errors.some((error) => says(error, certificateExpired.clue!));
+  const hasExpired = earlier?.name === certificateExpired.name || errors.some((error) => says(error, certificateExpired.clue!));
+  const failsTls = secure !== undefined && errors.some((error) => error.source === 'log' && says(error, tlsFailure.clue!));
+  const speaksTls = (address: string): boolean => secure?.includes(address) === true || portOf(address) === HTTPS_PORT;
+  const wantsCertificate = (address: string): boolean => secure !== undefined && (hasExpired || (failsTls && speaksTls(address)));
   // A variable may hold an address that the program never calls.
   const lacksAddress = errors.some(
     (error) => says(error, /connect|certificate|time|resol|name or service/i) && addressesIn(error).length === 0,
   );
   const called = declared.filter((address) => lacksAddress || isMentioned(address));
-  const addresses = [...new Set([...seen, ...called])].sort((a, b) => Number(isMentioned(b)) - Number(isMentioned(a)));
+  const weightOf = (address: string): number => 2 * Number(isMentioned(address)) + Number(failsTls && speaksTls(address));
+  const addresses = [...new Set([...seen, ...called, ...(failsTls ? secure : [])])].sort((a, b) => weightOf(b) - weightOf(a));
   return Promise.all(
     addresses.map(async (address, at) => {
       const count = (state: TcpSocket['state']): number =>
@@ -68,8 +75,16 @@ export function collectPeers(
       const isSuspect =
         isMentioned(address) || peer.connecting > 0 || (peer.connections === 0 && errors.length + peer.usualConnections > 0);
       const isSameHere = !isApart || (isIP(hostOf(address)) !== 0 && !address.startsWith('127.'));
-      const isAsked = isSameHere && at < CONTACTS_MAX && (wantsCertificate || (isSuspect && !probed.includes(address)));
-      return isAsked ? { ...peer, ...(await contact(address, wantsCertificate, Date.now() - clockOffsetMs)) } : peer;
+      const isAsked = isSameHere && at < CONTACTS_MAX && (wantsCertificate(address) || (isSuspect && !probed.includes(address)));
+      if (!isAsked) return peer;
+      const { certificate, ...found } = await contact(address, wantsCertificate(address), Date.now() - clockOffsetMs);
+      // An address that was only seen does not tell by which name the program calls it.
+      const isNamed = declared.includes(address) || secure?.includes(address);
+      return {
+        ...peer,
+        ...found,
+        certificate: certificate && (isNamed ? certificate : { ...certificate, otherNames: undefined }),
+      };
     }),
   );
 }
@@ -105,9 +120,10 @@ async function contact(
 
 async function certificateAt(host: string, port: number, name: string, now: number): Promise<PeerFacts['certificate']> {
   const shown = await within(CONNECT_MS, askCertificate({ host, port, serverName: name === host ? undefined : name }));
-  return typeof shown === 'object'
-    ? { validTo: new Date(shown.endsAt).toUTCString(), isExpired: shown.endsAt <= now }
-    : undefined;
+  if (typeof shown !== 'object') return undefined;
+  const { endsAt, names, fitsName, distrust, issuer } = shown;
+  const otherNames = fitsName ? undefined : names.slice(0, 3);
+  return { validTo: new Date(endsAt).toUTCString(), isExpired: endsAt <= now, otherNames, distrust, issuer };
 }
 
 /** @param pids is asked last, because the instance may have been started again, and then holds its port rightly */

@@ -27,6 +27,7 @@ import { ownOutputFrom } from './examined-instance.js';
 import { Habits } from './habits.js';
 import { LogWatch } from './log-watch.js';
 import { errorsBetween, hostLoad, ProbeAnswers } from './measures.js';
+import { type SettingsLook, settingsLook } from './picture/settings-look.js';
 import { type AskedProbe, mountsOf, probesOf, type SubjectView } from './subject-view.js';
 import { WaitingWork } from './waiting-work.js';
 
@@ -37,6 +38,8 @@ const HOST_MEMORY_BYTES: number = totalmem();
 const YOUNG_MS: Millis = 10_000;
 /** The pause between two surveys of its habits is its age, up to this. */
 const SURVEY_EVERY_MS_MAX: Millis = 120_000;
+/** A server may reload its settings, and a name may move, without a start. */
+const SETTINGS_EVERY_MS: Millis = 15 * 60_000;
 /** Errors may come this long before a probe fails. */
 const LEAD_MS_MAX: Millis = 60_000;
 /** An operator who asks about a program that is well is shown this many errors of this last span. */
@@ -64,8 +67,9 @@ export interface Run {
   lastCause?: RootCause | undefined;
   /** The last reading of its settings and scripts. */
   files?: { readonly at: number; readonly texts: Promise<ReadonlyMap<string, string>> };
-  /** An examination of a slow start reads the files too, but may run out of time before it has looked at them. */
-  hasLearntCalls?: true;
+  /** What those showed while it was well, and when they are read again for that. */
+  settings?: SettingsLook;
+  settingsDueAt?: number;
   /** The last run before it that was well. */
   readonly lastGood: Pick<Run, 'startedAt' | 'component'> | undefined;
 }
@@ -208,10 +212,12 @@ export class Recorder {
     if (isWell && at >= this.#surveyAt) {
       this.#surveyAt = at + Math.min(at - (this.#firstWellAt ?? at), SURVEY_EVERY_MS_MAX);
       const mounts = mountsOf(view, mountsNow);
-      this.habits.survey(view, mounts, at);
+      const { memoryBytes, descriptors, cpuPercent } = this.history.findLast((each) => each.at > this.run.startedAt) ?? {};
+      const known = { at, memoryBytes, descriptors, cpuPercent, ...this.run.settings };
+      this.habits.survey(view, { seen: mounts, ofMachine: mountsNow() }, known);
       const scope = { view, mounts, skewMs: Date.now() - at };
       void this.files.survey(this.run.startedAt, scope);
-      if (!this.run.hasLearntCalls) this.#learnCalls(view, mounts, at);
+      if (at >= (this.run.settingsDueAt ?? 0)) this.#readSettings(view, mounts, at);
       this.followLogs(view, mountsNow());
     }
     await this.readLogs(view, isWell);
@@ -301,14 +307,20 @@ export class Recorder {
     return this.held && this.#stamp() - this.held.at < HELD_MS ? this.held.name : undefined;
   }
 
-  /** A proxy's connections are too brief to be seen, so its settings are read once in each run. */
-  #learnCalls({ managed }: SubjectView, mounts: readonly Mount[], at: number): void {
-    this.run.hasLearntCalls = true;
-    this.run.files = { at, texts: readDeclaredFiles(managed, mounts) };
-    void this.run.files.texts.then(
-      (texts) => (this.habits.configured = addressesInFiles(texts.values())),
-      () => undefined,
-    );
+  /** A proxy's connections are too brief to be seen, so its settings tell whom it calls. */
+  #readSettings(view: SubjectView, mounts: readonly Mount[], at: number): void {
+    const { run } = this;
+    run.settingsDueAt = at + SETTINGS_EVERY_MS;
+    run.files = { at, texts: readDeclaredFiles(view.managed, mounts) };
+    void run.files.texts
+      .then(async (texts) => {
+        this.habits.configured = addressesInFiles(texts.values());
+        run.settings = await settingsLook(view, texts);
+        // Its command and its variables stay as they are until its next start.
+        if (texts.size === 0 && !run.settings.addresses?.length && !Object.keys(run.settings.names ?? {}).length)
+          run.settingsDueAt = Number.POSITIVE_INFINITY;
+      })
+      .catch(() => undefined);
   }
 
   #noteLatency(ms: Millis): void {

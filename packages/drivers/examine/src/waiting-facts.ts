@@ -1,6 +1,5 @@
 // Collects who waits for whom: the servers that owe a program an answer, and the local processes that hold a server's locks or
 // connections. It reads the kernel's tables, and contacts nobody.
-import { basename } from 'node:path';
 import {
   type AwaitedServer,
   addressesIn,
@@ -10,24 +9,22 @@ import {
   type Holder,
   isNearLimit,
   isWaiting,
-  type OtherProcess,
   QUEUE_MIN,
   says,
   type ThreadWaits,
   type WaitingFacts,
 } from '@reknit/diagnosis/causes';
-import { readProcFile } from '@reknit/linux';
 import { isFront } from '@reknit/proxy';
 import { listenerAt } from './addresses.js';
 import type { Neighbour } from './dependency-facts.js';
-import { type OwnSockets, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
+import { type OwnSockets, searchDescriptors, type TcpSocket } from './descriptors.js';
 import { type OpenRequest, readOpenRequests } from './open-requests.js';
+import { jobsAmong, namedProcess } from './picture/jobs.js';
 import { waitsOf } from './process-facts.js';
 
 const SERVERS_MAX = 3;
 const HOLDERS_MAX = 3;
 const SOCKETS_MAX = 256;
-const SCRIPT = /^[\w./-]{1,200}\.(?:[cm]?js|py|rb|php|pl|sh|jar)$/;
 
 export interface WaitingScope {
   readonly pids: readonly number[];
@@ -97,16 +94,6 @@ function holdingsIn(facts: CauseFacts, servers: readonly AwaitedServer[], { sock
   ];
 }
 
-/** The name of an interpreter says little, so its script is added. Other arguments may be secret. */
-function namedProcess(pid: number): OtherProcess {
-  const { name } = otherProcess(pid);
-  const script = readProcFile(pid, 'cmdline')
-    .split('\0')
-    .slice(1, 3)
-    .find((word) => SCRIPT.test(word));
-  return { pid, name: script === undefined || basename(script) === name ? name : `${name} ${basename(script)}` };
-}
-
 /** Adds the processes behind the sockets. The agent and its proxies only pass connections on, so they are not named. */
 export async function withProcesses(waiting: WaitingFacts, facts: CauseFacts, scope: WaitingScope): Promise<WaitingFacts> {
   const { sockets, pids, own, neighbours } = scope;
@@ -124,12 +111,8 @@ export async function withProcesses(waiting: WaitingFacts, facts: CauseFacts, sc
     ...neighbours.flatMap(({ view }) => (isFront(view.managed.component) ? view.pids() : [])),
   ];
   const holders = holdings.flatMap(({ ends: held, ...holding }) => {
-    const byName = new Map<string, Holder>();
-    for (const pid of held.flatMap(({ target }) => pidOf.get(target) ?? []).filter((each) => !passers.includes(each))) {
-      const holder = namedProcess(pid);
-      byName.set(holder.name, { ...holding, ...holder, count: 1 + (byName.get(holder.name)?.count ?? 0) });
-    }
-    return [...byName.values()].sort((a, b) => b.count - a.count);
+    const behind = held.flatMap(({ target }) => pidOf.get(target) ?? []).filter((each) => !passers.includes(each));
+    return jobsAmong(behind).map((job): Holder => ({ ...holding, ...job }));
   });
   const servers = waiting.servers.map((server, at) => {
     const pid = pidOf.get(listeners[at] ?? '');

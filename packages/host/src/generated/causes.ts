@@ -62,14 +62,14 @@ export const HISTORY_SAMPLE = v.object({
 
 export const BASE_FACT = v.object({
   ...v.object(CODED).entries,
-  kind: described(described(v.string(), "error, output, change, probe, waiting, unchecked; a later version may add others"), "`output` is a warning, or a new line that has none of the words of an error. `unchecked` is what the last examination did not get to."),
+  kind: described(v.string(), "error, output, difference, change, probe, waiting, unchecked; a later version may add others"),
   subject: described(v.string(), "The instance at which it was seen."),
   at: described(v.number(), "When it was last seen, or when the change was made."),
   text: described(v.string(), "Reknit's own words, such as how often an error has come."),
   quote: v.optional(described(list(v.string()), "What the program has written, without secrets: the lines of an error with its message first, or the body of a failed probe.")),
   frames: v.optional(described(list(v.string()), "The frames of an error, the innermost first. Of those in libraries only the innermost is kept.")),
   requests: v.optional(described(list(v.string()), "The paths of the requests during which an error has come, the most frequent first. Clients have chosen them.")),
-  isCalm: v.optional(described(v.literal(true), "A line of the log is old, or a probe passes in its usual time. Such a fact is told last.")),
+  isCalm: v.optional(described(v.literal(true), "A line of the log is old, a probe passes in its usual time, or a healthy service may differ as much. Such a fact is told last.")),
   isElsewhere: v.optional(described(v.literal(true), "It was seen at another instance than the failing one, such as the root of its chain.")),
   isBlamed: v.optional(described(v.boolean(), "Whether a program has been worse since this change. It is absent while none is worse.")),
 });

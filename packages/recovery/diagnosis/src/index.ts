@@ -39,6 +39,7 @@ export {
 export { isStockPage } from './diagnose/causes/log/bodies.js';
 export { SERVER_ERROR, templateOf } from './diagnose/causes/log/lines.js';
 export { bareMessageIn, messageIn, withoutTimestamp } from './diagnose/causes/log/prefixes.js';
+export { rankOfDifference } from './diagnose/causes/picture/differences.js';
 export { asUnfinished, isUnchecked, withoutExclusions } from './diagnose/causes/unfinished.js';
 export { firstOfEach, joinFacts, withEarlier } from './diagnose/chain/gather-facts.js';
 export type { ChainEnd } from './diagnose/chain/last-program.js';

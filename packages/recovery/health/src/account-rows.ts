@@ -2,7 +2,7 @@
 // dashboard can translate them. The base facts come first, and no limit removes them.
 import type { Millis } from '@reknit/base';
 import { codeAndValues, type Said, said, say, type Wording } from '@reknit/base/codes';
-import { firstOfEach, templateOf, withoutTimestamp } from '@reknit/diagnosis';
+import { firstOfEach, rankOfDifference, templateOf, withoutTimestamp } from '@reknit/diagnosis';
 import { describeSpan } from '@reknit/diagnosis/causes';
 import type { BaseFact, CauseEvidence, RootCause } from '@reknit/model';
 import type { Recorded } from './account.js';
@@ -13,6 +13,7 @@ const PRESENT_MS: Millis = 15_000;
 const BRIEF_MAX = 2;
 const FRAMES_MAX = 3;
 const WAITING_MAX = 3;
+const DIFFERENCES_MAX = 3;
 const QUOTE_CHARACTERS_MAX = 360;
 
 export interface AccountRow extends Said {
@@ -39,7 +40,7 @@ export function accountRows(account: Recorded, now: number, rowsMax?: number): r
   const base = leadingFacts(facts);
   const evidence = (rootCause?.evidence ?? []).filter((each) => !base.some((fact) => repeats(each, fact)));
   const rest = facts
-    .filter((fact) => fact.kind !== 'waiting' && !(fact.kind === 'output' && fact.isCalm))
+    .filter((fact) => fact.kind !== 'waiting' && !(fact.isCalm && (fact.kind === 'output' || fact.kind === 'difference')))
     .filter((fact) => !base.includes(fact) && !evidence.some((each) => repeats(each, fact)));
   if (rowsMax === undefined) return [...base.map(rowOf), ...evidence];
   // What was ruled out matters only while nothing is blamed.
@@ -52,7 +53,7 @@ export function accountRows(account: Recorded, now: number, rowsMax?: number): r
   return [...rows, ...rest.slice(0, Math.max(0, rowsMax - rows.length)).map(rowOf)];
 }
 
-/** Returns the errors of both ends, the probe, the waiting and the changes. An error that has ceased comes last, if at all. */
+/** Returns the errors of both ends, the differences, the probe, the waiting and the changes. An error that has ceased comes last, if at all. */
 function leadingFacts(facts: readonly BaseFact[]): readonly BaseFact[] {
   const current = facts.filter(({ isCalm }) => !isCalm);
   const ofKind = (kind: string): readonly BaseFact[] => current.filter((each) => each.kind === kind);
@@ -70,9 +71,11 @@ function leadingFacts(facts: readonly BaseFact[]): readonly BaseFact[] {
     ({ code, values, subject }) => `${code} ${values?.session ?? values?.holder ?? subject}`,
   );
   const old = ceased ?? (logged.length + waiting.length > 0 ? undefined : facts.find(isLogged));
+  const differences = ofKind('difference').toSorted((a, b) => rankOfDifference(a) - rankOfDifference(b));
   const leading = [
     ...firsts,
     second,
+    ...differences.slice(0, DIFFERENCES_MAX),
     ofKind('probe')[0],
     ...waiting.slice(0, WAITING_MAX),
     first,
@@ -89,6 +92,7 @@ const ABOUT_SESSION: ReadonlySet<unknown> = new Set(['evidence.lock-holder', 'ev
 export function repeats({ source, code, values, text }: CauseEvidence, fact: BaseFact): boolean {
   if (values?.change !== undefined) return JSON.stringify(values.change) === JSON.stringify(codeAndValues(fact));
   if (fact.kind === 'change') return code === 'evidence.changed' && values?.what === (fact.values?.file ?? 'its declaration');
+  if (fact.kind === 'difference') return code === fact.code;
   if (fact.kind === 'waiting')
     return (code !== undefined && code === fact.code) || (ABOUT_SESSION.has(code) && values?.session === fact.values?.session);
   const line = `${values?.line ?? text}`;
@@ -96,7 +100,7 @@ export function repeats({ source, code, values, text }: CauseEvidence, fact: Bas
   return (source === 'log' || source === 'system') && templateOf(fact.quote?.[0] ?? '') === templateOf(line);
 }
 
-const labelOf = (fact: BaseFact): string => (isLogged(fact) ? 'log' : fact.kind);
+const labelOf = (fact: BaseFact): string => (isLogged(fact) ? 'log' : fact.kind === 'difference' ? 'differs' : fact.kind);
 
 /** Reknit's own words about a fact, with its age unless it holds now. */
 export function sayAbout(fact: BaseFact, now: number, { rootCause, facts = [] }: Recorded): Said {

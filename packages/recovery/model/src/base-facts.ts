@@ -1,11 +1,14 @@
-// What a person on call would look up first: the error, the change, the probe and the waiting. No cause replaces or hides these.
-// The comments on the fields become the descriptions in the schemas of `--json`.
+// What a person on call would look up first: the error, the change, the probe, the waiting, and what differs from the healthy time.
+// No cause replaces or hides these. The comments on the fields become the descriptions in the schemas of `--json`.
 import type { Coded } from '@reknit/base/codes';
 import type { OpenSet } from './report-fields.js';
 
 export interface BaseFact extends Coded {
-  /** `output` is a warning, or a new line that has none of the words of an error. `unchecked` is what the last examination did not get to. */
-  readonly kind: OpenSet<'error' | 'output' | 'change' | 'probe' | 'waiting' | 'unchecked'>;
+  /**
+   * `output` is a warning, or a new line that has none of the words of an error. `difference` compares it with its healthy time.
+   * `unchecked` is what the last examination did not get to.
+   */
+  readonly kind: OpenSet<'error' | 'output' | 'difference' | 'change' | 'probe' | 'waiting' | 'unchecked'>;
   /** The instance at which it was seen. */
   readonly subject: string;
   /** When it was last seen, or when the change was made. */
@@ -18,7 +21,7 @@ export interface BaseFact extends Coded {
   readonly frames?: readonly string[] | undefined;
   /** The paths of the requests during which an error has come, the most frequent first. Clients have chosen them. */
   readonly requests?: readonly string[] | undefined;
-  /** A line of the log is old, or a probe passes in its usual time. Such a fact is told last. */
+  /** A line of the log is old, a probe passes in its usual time, or a healthy service may differ as much. Such a fact is told last. */
   readonly isCalm?: true | undefined;
   /** It was seen at another instance than the failing one, such as the root of its chain. */
   readonly isElsewhere?: true | undefined;

@@ -30,11 +30,11 @@ export interface BriefCallsOptions {
 
 interface Caller {
   readonly service: Service;
-  readonly cgroup: string;
+  pids(): readonly number[];
 }
 
 /** It is empty without the unified hierarchy. */
-const cpuOf = ({ cgroup }: Caller): string =>
+const cpuOf = ({ cgroup }: { readonly cgroup: string }): string =>
   readText(`/sys/fs/cgroup${cgroup}/cpu.stat`) || readText(`/sys/fs/cgroup/unified${cgroup}/cpu.stat`);
 
 const countSockets = (): number => Number(/\d+/.exec(readText('/proc/self/net/sockstat'))?.[0] ?? 0);
@@ -43,7 +43,7 @@ const countSockets = (): number => Number(/\d+/.exec(readText('/proc/self/net/so
 async function activeAmong(services: readonly Service[]): Promise<readonly Caller[]> {
   const callers = services.flatMap((service) => {
     const cgroup = cgroupOf(service.view.pids()[0] ?? 0);
-    return cgroup === undefined ? [] : { service, cgroup };
+    return cgroup === undefined ? [] : { service, cgroup, pids: () => pidsOf({ cgroup }) };
   });
   const before = callers.map(cpuOf);
   await sleep(ACTIVE_WITHIN_MS);
@@ -70,9 +70,13 @@ export async function watchBriefCalls(options: BriefCallsOptions): Promise<void>
   if (callers.length > 0) await new Watch(callers, options).run();
 }
 
+/** Watches one service at a failure. A program that Reknit has started may have no cgroup of its own. */
+export const watchCallsOf = (service: Service, options: Omit<BriefCallsOptions, 'callers'>): Promise<void> =>
+  new Watch([{ service, pids: service.view.pids }], options).run();
+
 class Watch {
   readonly #callers: readonly Caller[];
-  readonly #options: BriefCallsOptions;
+  readonly #options: Omit<BriefCallsOptions, 'callers'>;
   readonly #holders: Map<string, Service> = new Map();
   /** The connections of a pool were open before, and explain no brief call. */
   readonly #old: ReadonlySet<string>;
@@ -80,7 +84,7 @@ class Watch {
   #reading: Promise<void> | undefined;
   readonly #spent = { workMs: 0, tables: 0, bytes: 0 };
 
-  constructor(callers: readonly Caller[], options: BriefCallsOptions) {
+  constructor(callers: readonly Caller[], options: Omit<BriefCallsOptions, 'callers'>) {
     this.#callers = callers;
     this.#options = options;
     this.#noteHolders();
@@ -110,8 +114,8 @@ class Watch {
 
   /** The processes are listed anew, because a script may start a client such as psql for each call. */
   #noteHolders(): void {
-    for (const { service, cgroup } of this.#callers)
-      for (const { target } of descriptorsOf(pidsOf({ cgroup }).slice(-PROCESSES_MAX))) this.#holders.set(target, service);
+    for (const { service, pids } of this.#callers)
+      for (const { target } of descriptorsOf(pids().slice(-PROCESSES_MAX))) this.#holders.set(target, service);
   }
 
   #sample(): void {

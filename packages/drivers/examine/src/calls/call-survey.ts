@@ -5,15 +5,16 @@ import { backOffMs } from '@reknit/base';
 import { hostOf, onMachine, portOf } from '@reknit/diagnosis/causes';
 import { probedPort, readLink } from '@reknit/linux';
 import { machineId } from '../addresses.js';
-import { descriptorsOf, readTableText } from '../descriptors.js';
+import { descriptorsOf } from '../descriptors.js';
 import type { Habits } from '../habits.js';
-import { watchBriefCalls } from './brief-calls.js';
+import { watchBriefCalls, watchCallsOf } from './brief-calls.js';
 import { componentOf, listensOf, type Service, type ServiceMap } from './service-map.js';
-import { type Connection, connectionsIn, countOpens, countPackets, readUnixClients, readUnixSockets } from './socket-tables.js';
+import { type Connection, countOpens, countPackets, readConnections, readUnixClients, readUnixSockets } from './socket-tables.js';
 import { namedBy } from './traffic.js';
 import { WatchPlan } from './watch-plan.js';
 
 const CONTAINER_AGAIN = { first: 4000, max: 20 * 60_000 };
+const FAILING_AGAIN = { first: 30_000, max: 3_600_000 };
 const HOST_AGAIN = { first: 4000, max: 120_000 };
 /** The tables of one network take up to 20 ms. */
 const NETWORKS_MAX = 6;
@@ -46,6 +47,7 @@ export class CallSurvey {
   #units: ReadonlySet<string> = new Set();
   #unixEnds: ReadonlySet<string> = new Set();
   readonly #surveyedAt: WeakMap<Habits, number> = new WeakMap();
+  readonly #failing: WeakMap<Habits, Pick<Pace, 'readings' | 'dueAt'>> = new WeakMap();
   readonly #plan: WatchPlan = new WatchPlan();
   #hasEnded = false;
 
@@ -57,6 +59,22 @@ export class CallSurvey {
     const units = owned.filter(usesHostNetwork);
     await this.#readContainers(containers, map, now, networksMax);
     await this.#readHost(units, map, now);
+  }
+
+  /** It fails with an error that names nobody. The next examination tells whom it was caught calling. */
+  watchFailing(service: Surveyed, now: number): void {
+    const { habits } = service.recorder;
+    const last = this.#failing.get(habits);
+    if (this.watching !== undefined || networkPidOf(service) !== undefined || now < (last?.dueAt ?? 0)) return;
+    const readings = last === undefined || now > last.dueAt + FAILING_AGAIN.max ? 0 : last.readings + 1;
+    this.#failing.set(habits, { readings, dueAt: now + backOffMs(FAILING_AGAIN, readings) });
+    this.watching = watchCallsOf(service, {
+      hasIpv6: readings % 2 === 1,
+      isDone: () => this.#hasEnded,
+      onCall: (_, called) => called.startsWith('/') || habits.notePeers([called]),
+    })
+      .catch(() => undefined)
+      .finally(() => (this.watching = undefined));
   }
 
   end(): void {
@@ -154,9 +172,6 @@ const usesHostNetwork = ({ view }: Service): boolean =>
   view.owned?.wiring.kind === 'unit' || (view.owned?.network === undefined && networkOf(view.pids()[0]) === networkOf('self'));
 const sharesNetwork = ({ view }: Service, pid: number): boolean =>
   view.owned?.wiring.kind === 'container' && view.owned.network === undefined && networkOf(view.pids()[0]) === networkOf(pid);
-
-const readConnections = async (pid: number | 'self'): Promise<readonly Connection[]> =>
-  connectionsIn((await readTableText(`/proc/${pid}/net/tcp`)) + (await readTableText(`/proc/${pid}/net/tcp6`)));
 
 function noteCallee({ recorder }: Service, callee: Service | undefined): void {
   if (callee !== undefined) recorder?.habits.callees.add(componentOf(callee));

@@ -36,6 +36,7 @@ export class ServiceMap {
   readonly services: readonly Service[];
   readonly #containers: readonly Service[];
   #own: ReturnType<typeof ownAddresses> | undefined;
+  #holders: Map<string, Service> | undefined;
   #variables: Map<string, readonly string[]> | undefined;
 
   constructor(services: readonly Service[], own?: ReturnType<typeof ownAddresses>) {
@@ -64,6 +65,18 @@ export class ServiceMap {
 
   containerAt(host: string): Service | undefined {
     return runningFirst(this.#containers.filter(({ view }) => view.owned?.network?.addresses.includes(host)));
+  }
+
+  isOwnAddress(host: string): boolean {
+    return host.startsWith('127.') || (this.#own ??= ownAddresses()).some(({ address }) => address === host);
+  }
+
+  /** Returns the service that held this socket at its last survey. */
+  holderOf(target: string): Service | undefined {
+    this.#holders ??= new Map(
+      this.services.flatMap((service) => service.recorder?.habits.sockets.map((each) => [each.target, service] as const) ?? []),
+    );
+    return this.#holders.get(target);
   }
 
   /** Returns the service of this host that it leads to. */

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import { readText } from '@reknit/linux';
-import { addressIn } from '../descriptors.js';
+import { addressIn, readTableText } from '../descriptors.js';
 
 const SS_MS_MAX: Millis = 2000;
 const OUTPUT_BYTES_MAX: number = 8 * 2 ** 20;
@@ -34,6 +34,9 @@ export function connectionsIn(tables: string): readonly Connection[] {
     target: inode === '0' ? undefined : `socket:[${inode}]`,
   }));
 }
+
+export const readConnections = async (pid: number | 'self'): Promise<readonly Connection[]> =>
+  connectionsIn((await readTableText(`/proc/${pid}/net/tcp`)) + (await readTableText(`/proc/${pid}/net/tcp6`)));
 
 export interface UnixSocket {
   readonly target: string;

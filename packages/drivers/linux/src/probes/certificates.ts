@@ -1,7 +1,7 @@
 // The certificates that servers show: to a handshake that is made for this alone, and to the https probes, which shake hands anyway.
 import type { X509Certificate } from 'node:crypto';
 import { connect, type TLSSocket } from 'node:tls';
-import type { Millis } from '@reknit/base';
+import { attempt, type Millis } from '@reknit/base';
 import { within } from '../files/lanes.js';
 
 export interface Certificate {
@@ -24,10 +24,34 @@ export function certificateIn({ subject = '', subjectAltName = '', validFromDate
   return { names: [...new Set(names)].slice(0, NAMES_MAX), startsAt: validFromDate.getTime(), endsAt: validToDate.getTime() };
 }
 
-function shownOn(socket: TLSSocket): Certificate | undefined {
-  const shown = socket.getPeerX509Certificate();
+function readable(shown: X509Certificate | undefined): Certificate | undefined {
   const certificate = shown && certificateIn(shown);
   return Number.isFinite(certificate?.startsAt) && Number.isFinite(certificate?.endsAt) ? certificate : undefined;
+}
+
+/** What a handshake shows beside the certificate. */
+export interface ShownCertificate extends Certificate {
+  readonly issuer: string;
+  /** It is valid for the name or address that was asked for. */
+  readonly fitsName: boolean;
+  /** `alone`: the server has not sent the certificate of its issuer, and this process does not have that either. */
+  readonly distrust: 'self-signed' | 'alone' | 'unknown-root' | undefined;
+}
+
+const DISTRUST: Readonly<Record<string, ShownCertificate['distrust']>> = {
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'self-signed',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'alone',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'unknown-root',
+  SELF_SIGNED_CERT_IN_CHAIN: 'unknown-root',
+};
+
+function withTrust(socket: TLSSocket, { host, serverName }: TlsAddress): ShownCertificate | undefined {
+  const shown = socket.getPeerX509Certificate();
+  const certificate = readable(shown);
+  if (shown === undefined || certificate === undefined) return undefined;
+  const issuer = (/^CN=(.+)$/m.exec(shown.issuer ?? '')?.[1] ?? '?').replace(/\p{C}/gu, '?').slice(0, 100);
+  const fitsName = attempt(() => (serverName === undefined ? shown.checkIP(host) : shown.checkHost(serverName))) !== undefined;
+  return { ...certificate, issuer, fitsName, distrust: DISTRUST[String(socket.authorizationError)] };
 }
 
 export interface TlsAddress {
@@ -38,11 +62,12 @@ export interface TlsAddress {
 }
 
 /** Returns undefined if the handshake fails or is late. Nothing is sent after it, so the certificate need not be trusted. */
-export async function askCertificate({ host, port, serverName }: TlsAddress): Promise<Certificate | 'refused' | undefined> {
+export async function askCertificate(address: TlsAddress): Promise<ShownCertificate | 'refused' | undefined> {
+  const { host, port, serverName } = address;
   const socket = connect({ host, port, rejectUnauthorized: false, ...(serverName !== undefined && { servername: serverName }) });
-  const { promise, resolve } = Promise.withResolvers<Certificate | 'refused' | undefined>();
+  const { promise, resolve } = Promise.withResolvers<ShownCertificate | 'refused' | undefined>();
   socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED' ? 'refused' : undefined));
-  socket.once('close', () => resolve(undefined)).once('secureConnect', () => resolve(shownOn(socket)));
+  socket.once('close', () => resolve(undefined)).once('secureConnect', () => resolve(withTrust(socket, address)));
   const answer = await within(HANDSHAKE_MS, promise);
   // A server logs a connection that is reset, and may log one that ends without TLS's own farewell.
   if (typeof answer === 'object') socket.unref().resume().end();
@@ -57,7 +82,7 @@ const keyOf = (url: string, serverName: string = ''): string => `${url} ${server
 export function noteProbedCertificate(url: string, serverName: string | undefined, socket: TLSSocket): void {
   const [key, at] = [keyOf(url, serverName), performance.now()];
   if (at - (shownToProbes.get(key)?.at ?? Number.NEGATIVE_INFINITY) < READ_EVERY_MS) return;
-  shownToProbes.set(key, { at, certificate: shownOn(socket) });
+  shownToProbes.set(key, { at, certificate: readable(socket.getPeerX509Certificate()) });
   if (shownToProbes.size > PROBES_MAX) shownToProbes.delete(shownToProbes.keys().next().value!);
 }
 

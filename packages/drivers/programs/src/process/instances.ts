@@ -80,7 +80,7 @@ export class Instances implements Partial<Driver> {
     this.logs = logs;
     if (!platform.hasProc) return;
     this.formerSecrets = new FormerSecrets({ directory, logs, secrets, bySubject });
-    this.examiner = new Examiner({ runtime, instruments, bySubject, processOf, trees, logs, secrets });
+    this.examiner = new Examiner({ runtime, directory, instruments, bySubject, processOf, trees, logs, secrets });
   }
 
   get subjects(): readonly string[] {

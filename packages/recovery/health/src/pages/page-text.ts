@@ -65,7 +65,7 @@ function wordProblem(story: Story): string {
   const logged = withRole(clauses, 'log').map(({ values, text }) => `${values?.line ?? text}`);
   const lastLine = messageIn(lastWords ?? logged[0] ?? '');
   const probe = describeProbe(story, at);
-  const { waiting, system, change } = describeOtherFacts(story, at);
+  const { differs, waiting, system, change } = describeOtherFacts(story, at);
   const isOfProbe = told?.code === 'instance.probe-fails';
   const isProbeTold = isOfProbe && headline.whole === undefined;
   // What the first line has only summed up stands whole in one row.
@@ -85,6 +85,7 @@ function wordProblem(story: Story): string {
     ['cause', fitting([hasOwnRow ? undefined : headline.whole, ...further], QUOTE_MAX)],
     ...planOf(story),
     ['log', errors[0] ?? (headline.text.includes(lastLine) ? undefined : lastLine)],
+    ['differs', differs],
     ['change', change],
     ['Reknit', handlingOf(story, told)],
     ['waiting', waiting],

@@ -8,6 +8,7 @@ import type { CauseFacts, DependencyFacts, LoggedError } from './facts.js';
 import { presentableLine } from './find-root-cause.js';
 import { SERVER_ERROR } from './log/lines.js';
 import { hasCeased, isNews, wasOutlived } from './log/relevance.js';
+import { differencesIn } from './picture/differences.js';
 import { blockersAmong, isBlocked } from './sessions.js';
 import { waitingIn } from './waiting.js';
 
@@ -18,6 +19,7 @@ const OUTPUT_MAX = 2;
 const QUOTED_LINES_MAX = 6;
 const CHANGES_MAX = 3;
 const WAITING_MAX = 3;
+const DIFFERENCES_MAX = 3;
 /** A change is told for longer than it is suspected, because a person may know of a link that Reknit does not. */
 const CHANGE_TOLD_MS: number = 4 * SUSPECTED_MS;
 
@@ -26,7 +28,7 @@ const REDUNDANT = /^(?:code|errno|path|address|port|host|hostname): |^(?:Stack t
 
 /** The texts are not redacted yet. */
 export function baseFactsOf(facts: CauseFacts): readonly BaseFact[] {
-  const found = [...errorsIn(facts), ...probeIn(facts), ...waitsIn(facts), ...changesIn(facts)];
+  const found = [...errorsIn(facts), ...probeIn(facts), ...differencesOf(facts), ...waitsIn(facts), ...changesIn(facts)];
   return found.map((each) => ({ subject: facts.subject, ...each }));
 }
 
@@ -52,7 +54,9 @@ const repeatsProbe = ({ source, headline, requests = [] }: LoggedError, { probe 
 function errorsIn(facts: CauseFacts): readonly Found[] {
   const news = facts.errors.filter((error) => !repeatsProbe(error, facts) && isNews(error, facts));
   const rankOf = (error: LoggedError): number => 3 * Number(hasCeased(error, facts)) + weightOf(error);
-  const errors = news.filter(({ severity }) => severity !== 'remark').sort((a, b) => rankOf(a) - rankOf(b));
+  const errors = news
+    .filter(({ severity }) => severity !== 'remark')
+    .sort((a, b) => rankOf(a) - rankOf(b) || Number(a.seenWellAt !== undefined) - Number(b.seenWellAt !== undefined));
   const remarks = news.filter(({ severity }) => severity === 'remark');
   const isExplained = errors.some((error) => rankOf(error) < 2);
   const lines = (isExplained ? [] : (facts.newLines ?? []))
@@ -89,9 +93,10 @@ function ofError(error: LoggedError, facts: CauseFacts): Found {
 }
 
 function frequencyOf(error: LoggedError, facts: CauseFacts): Message {
-  const { source, count, countBefore, firstAt, lastAt } = error;
+  const { source, count, countBefore, firstAt, lastAt, seenWellAt } = error;
   if (source === 'system') return say('fact.at-start');
   if (facts.state === 'exited' && !wasOutlived(error, facts)) return say('fact.before-exit');
+  if (seenWellAt !== undefined) return say('fact.known', { count, age: describeSpan(facts.at - seenWellAt) });
   if (count <= 1) return say('fact.once');
   return say(countBefore === 0 ? 'fact.new' : 'fact.rare', { count, span: describeSpan(Math.max(1000, lastAt - firstAt)) });
 }
@@ -114,6 +119,11 @@ function probeIn(facts: CauseFacts): readonly Found[] {
     status === undefined ? say('fact.probe-fails', { took }) : say('fact.probe-status', { status: Number(status), took });
   return [{ ...probe, ...told, ...(quote.length > 0 && { quote }) }];
 }
+
+const differencesOf = (facts: CauseFacts): readonly Found[] =>
+  differencesIn(facts)
+    .slice(0, DIFFERENCES_MAX)
+    .map(({ isWeak, ...told }) => ({ kind: 'difference', at: facts.at, ...told, ...(isWeak && { isCalm: true }) }));
 
 function waitsIn(facts: CauseFacts): readonly Found[] {
   const { at, process, dependencies } = facts;

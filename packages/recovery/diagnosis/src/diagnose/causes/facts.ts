@@ -3,6 +3,9 @@ import type { Millis } from '@reknit/base';
 import type { ExitStatus, HistorySample, ProbeOutcome, ReportedCause, Timeline } from '@reknit/model';
 import type { ErrorBlock } from './log/error-blocks.js';
 import type { NewLine } from './log/new-lines.js';
+import type { Job, OtherProcess, PictureFacts, ThreadWaits } from './picture/look.js';
+
+export type { OtherProcess, ThreadWait, ThreadWaits } from './picture/look.js';
 
 export interface LoggedError extends ErrorBlock {
   /** The last lines of a process all have the time of its exit. This tells when one of them was read in fact. */
@@ -12,6 +15,8 @@ export interface LoggedError extends ErrorBlock {
   readonly count: number;
   /** How often it was written in the last half hour while the program was well. */
   readonly countBefore: number;
+  /** When it last came in a healthy time that lies further back. */
+  readonly seenWellAt?: number | undefined;
   /** The program went on being well for a while after this error had begun. */
   readonly wasTolerated?: boolean;
   /** The two readings of the log between which it began to recur, perhaps in an earlier process. */
@@ -22,19 +27,10 @@ export interface LoggedError extends ErrorBlock {
   readonly lastAt: number;
 }
 
-export interface OtherProcess {
-  readonly pid: number;
-  readonly name: string;
-}
-
 export interface UsedOfLimit {
   readonly used: number;
   readonly limit: number;
 }
-
-/** `events` is the idle state of a server, and `lock` a futex without a timeout. */
-export type ThreadWait = 'running' | 'stopped' | 'lock' | 'events' | 'timer' | 'socket' | 'pipe' | 'child' | 'disk' | 'other';
-export type ThreadWaits = Readonly<Partial<Record<ThreadWait, number>>>;
 
 /** The living processes of the subject. */
 export interface ProcessFacts {
@@ -165,7 +161,17 @@ export interface PeerFacts {
   readonly reach?: 'accepted' | 'refused' | 'silent' | 'unresolved' | undefined;
   /** This host failed to send packets while the peer was silent. */
   readonly isDroppedHere?: boolean;
-  readonly certificate?: { readonly validTo: string; readonly isExpired: boolean } | undefined;
+  readonly certificate?: PeerCertificate | undefined;
+}
+
+export interface PeerCertificate {
+  readonly validTo: string;
+  readonly isExpired: boolean;
+  /** Its names, if none of them is the one that the program is set to call. */
+  readonly otherNames?: readonly string[] | undefined;
+  /** Why Reknit does not trust it. The program may have authorities of its own. */
+  readonly distrust?: 'self-signed' | 'alone' | 'unknown-root' | undefined;
+  readonly issuer?: string;
 }
 
 export interface DatabaseSession {
@@ -246,9 +252,8 @@ export interface AwaitedServer {
 }
 
 /** The local processes of one name, declared or not. */
-export interface Holder extends OtherProcess {
+export interface Holder extends Job {
   readonly holds: 'lock' | 'connections';
-  readonly count: number;
   /** The name or address of the server, unless that is the subject itself. */
   readonly server?: string | undefined;
 }
@@ -379,6 +384,8 @@ export interface CauseFacts {
   readonly clients?: ClientFacts | undefined;
   readonly waiting?: WaitingFacts | undefined;
   readonly traffic?: TrafficFacts | undefined;
+  /** It is taken only at a failure. */
+  readonly picture?: PictureFacts | undefined;
   readonly settings?: Readonly<Record<string, string>> | undefined;
   readonly history: readonly HistorySample[];
 }

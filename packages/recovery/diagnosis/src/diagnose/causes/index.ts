@@ -35,7 +35,7 @@ export { databaseConnections } from './catalogue/databases.js';
 export { nameOfError, PARSING, variablesIn } from './catalogue/deployment.js';
 export { wasKilled } from './catalogue/execution.js';
 export { CROWD_MIN, QUEUE_MIN } from './catalogue/host.js';
-export { certificateExpired, isSlowerThanUsual, stillHolds } from './catalogue/network.js';
+export { certificateExpired, isSlowerThanUsual, stillHolds, tlsFailure } from './catalogue/network.js';
 export { isFull, lacksInodes, staleLockFile } from './catalogue/storage.js';
 export { CURRENT_MS, describeSpan, isNearLimit, isSilent, says } from './cause-entry.js';
 export { DiskHistory, type DiskUnit } from './disk-history.js';
@@ -50,6 +50,18 @@ export { isOwnDoing } from './log/relevance.js';
 export { Rhythms } from './log/rhythms.js';
 export { type NoticeFacts, noticesOf, noticesOfPaths, type ProxyFacts } from './notices.js';
 export { onMachine, outlookOf } from './outlook.js';
+export {
+  type Caller,
+  type Counts,
+  type Job,
+  type Look,
+  type Misdirection,
+  OTHER_CALLERS,
+  type PictureFacts,
+  type UsualOutput,
+} from './picture/look.js';
+export { Picture } from './picture/picture.js';
+export { clientsIn, usualAmountOf } from './picture/usual.js';
 export { ruledOutIn } from './ruled-out.js';
 export { BLOCKED_MS_MIN, blockersAmong, isBlocked, isInTransaction } from './sessions.js';
 export { Trend } from './trend.js';

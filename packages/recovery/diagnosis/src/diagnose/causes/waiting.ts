@@ -3,6 +3,7 @@ import { say } from '@reknit/base/codes';
 import type { CauseEvidence } from '@reknit/model';
 import { anyOf, describeProcess, describeSpan, isSilent, says, system } from './cause-entry.js';
 import type { AwaitedServer, CauseFacts, Holder } from './facts.js';
+import { describeJob } from './picture/differences.js';
 
 const LINES_MAX = 3;
 
@@ -69,6 +70,8 @@ export function describeWait({
 
 function describeHolder({ holds, count, server, ...process }: Holder): CauseEvidence {
   const values = { holder: describeProcess(process), server: server ?? say('term.this-server') };
+  if (holds === 'connections' && (process.runs ?? 1) > 1)
+    return system(say('evidence.job-holders', { ...values, count, holder: describeJob({ ...process, count }) }));
   return system(
     holds === 'lock' ? say('evidence.lock-process', values) : say('evidence.connection-holders', { count, ...values }),
   );

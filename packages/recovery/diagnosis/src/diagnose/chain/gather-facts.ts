@@ -48,12 +48,14 @@ export function withEarlier(
 
 const pathOf = (url: string): string => url.split('?')[0]!;
 
-/** Returns what matters of the other instances: all that the root shows, an error and the waiting of the others, and their changes. */
+/** Returns what matters of the other instances: all that the root shows, an error, a difference and the waiting of the others, and their changes. */
 export function factsOfOthers(heard: readonly BaseFact[], root: string | undefined, onset: number): readonly BaseFact[] {
   const signs = heard.filter(({ kind, isCalm }) => kind !== 'change' && !isCalm);
   // An error that had ceased before the failure began belongs to an earlier one, unless its program has exited with it.
   const isOfFailure = ({ kind, at, code }: BaseFact): boolean =>
-    kind === 'waiting' || (kind === 'error' && (at >= onset - CURRENT_MS || code === 'fact.before-exit'));
+    kind === 'waiting' ||
+    kind === 'difference' ||
+    (kind === 'error' && (at >= onset - CURRENT_MS || code === 'fact.before-exit'));
   const others = signs.filter((each) => each.subject !== root && isOfFailure(each));
   const changes = heard
     .filter(({ kind, at, subject }) => kind === 'change' && (subject === root || at >= onset - SUSPECTED_MS))

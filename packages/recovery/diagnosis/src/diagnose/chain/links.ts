@@ -209,7 +209,8 @@ export function unknownBehind({ caller: { cause }, callee }: Link): RootCause | 
 /** Finds a fault between the two: the caller does not get through, although the callee is well on its own host. */
 export function faultBetween({ caller, lead, callee }: Link, agoMs: Millis): RootCause | undefined {
   const { state, ownCause, isLoopbackOnly, isPartial, upMs = 0 } = callee.signs;
-  if (isPartial) return undefined;
+  // The caller has seen that the callee listens elsewhere.
+  if (isPartial || caller.cause?.code === 'cause.not-listening.elsewhere') return undefined;
   if (state === 'failing' || callee.absence !== undefined || ownCause === 'shows' || callee.cause?.name === 'overloaded')
     return undefined;
   const ends = { from: caller.place.host, to: callee.place.host };

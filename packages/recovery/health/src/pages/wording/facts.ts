@@ -142,7 +142,7 @@ export function describeProbe(account: Recorded, now: number): ProbeRow | undefi
 export function describeOtherFacts(
   account: Recorded,
   now: number,
-): Readonly<Record<'waiting' | 'system' | 'change', string | undefined>> {
+): Readonly<Record<'differs' | 'waiting' | 'system' | 'change', string | undefined>> {
   const rows = accountRows(account, now);
   const textOf = (some: readonly AccountRow[], max: number): string | undefined =>
     fitting([...new Set(some.map((row) => messageIn(short(said(row)))))], max);
@@ -160,6 +160,10 @@ export function describeOtherFacts(
       row.fact === undefined && !['log', 'probe'].includes(row.source) && !changes.includes(row) && !NEEDLESS.has(row.code),
   );
   return {
+    differs: textOf(
+      rows.filter(({ source }) => source === 'differs'),
+      QUOTE_MAX,
+    ),
     waiting: textOf(waits, QUOTE_MAX),
     system: textOf(
       state.filter((row) => !isQuoted(row)),

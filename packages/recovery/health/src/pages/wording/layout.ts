@@ -20,6 +20,7 @@ const LABELS = [
   'status',
   'chain',
   'log',
+  'differs',
   'probe',
   'waiting',
   'system',
@@ -55,9 +56,11 @@ export function fitting(parts: readonly (string | undefined)[], max: number = RO
 
 /** @param rows the most important first, because the last ones may be left out */
 export function laidOut(headline: string, rows: readonly Row[]): string {
+  // What differs from the healthy time takes the place of no other fact.
+  const rowsMax = ROWS_MAX + Number(rows.some(([label, text]) => label === 'differs' && text !== undefined));
   const lines = rows
     .flatMap(([label, text]) => (text === undefined || oneLine(text) === '' ? [] : { label, text: oneLine(text) }))
-    .slice(0, ROWS_MAX)
+    .slice(0, rowsMax)
     .sort((a, b) => LABELS.indexOf(a.label) - LABELS.indexOf(b.label));
   const page = [clipped(oneLine(headline), HEADLINE_MAX)];
   // A command needs its whole path, and so the other rows do not.

@@ -80,40 +80,6 @@ export const portInUse: CauseEntry = {
   },
 };
 
-export const notListening: CauseEntry = {
-  name: 'not-listening',
-  precedence: 440,
-  location: 'process',
-  afterChange: 'own',
-  meaning: 'The program runs, but does not listen on the port that is probed.',
-  fromState({ ports, probe, state }) {
-    if (ports === undefined || probe?.outcome !== 'refused' || ports.listening.includes(ports.probed)) return undefined;
-    // It was well on other ports, which it still has, so the probe has changed.
-    const { usual = [] } = ports;
-    const hasNewProbe = usual.length > 0 && usual.every((port) => port !== ports.probed && ports.listening.includes(port));
-    if (state === 'failing' && !hasNewProbe)
-      return {
-        summary: say('cause.not-listening', { port: ports.probed }),
-        support: 'guessed',
-        nextStep: say('fix.not-listening.closed'),
-      };
-    if (state !== 'failing' && (state !== 'starting' || ports.listening.every((port) => usual.includes(port)))) return undefined;
-    return {
-      summary: say('cause.not-listening.other-port', { listening: ports.listening.join(', '), probed: ports.probed }),
-      support: 'guessed',
-      location: 'deployment',
-    };
-  },
-  texts: {
-    'cause.not-listening': 'it has stopped listening on port {port}',
-    'cause.not-listening.loopback': 'it listens only on the loopback address, which other hosts cannot reach',
-    'cause.not-listening.other-port': 'it listens on port {listening}, but port {probed} is probed',
-    'fix.not-listening': 'make it listen on $PORT, or correct  ports:  and the probe',
-    'fix.not-listening.closed': 'look in its log for why its server closed',
-    'fix.not-listening.loopback': 'make it listen on the address that its callers use',
-  },
-};
-
 export const earlyExit: CauseEntry = {
   name: 'early-exit',
   precedence: 450,

@@ -19,6 +19,8 @@ import {
 } from '../cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError } from '../facts.js';
 import { addressesIn, hostNameIn, hostOf, portOf, socketsIn } from '../log/mentions.js';
+import { isMisdirected } from '../log/relevance.js';
+import { movedNamesIn } from '../picture/differences.js';
 import { describeWait, isAwaited, stalledServer, TIMEOUT } from '../waiting.js';
 import { isBug } from './deployment.js';
 
@@ -98,10 +100,8 @@ const TLS_PROBLEMS: readonly (readonly [RegExp, Message])[] = [
     /ALTNAME_INVALID|(?:hostname|address) mismatch|certificate is (?:not )?valid for|no (?:subject alternative|name matching)|any IP SANs|certificate.{0,20}does not match/i,
     say('term.wrong-name'),
   ],
-  [
-    /self.signed.cert|unknown (?:authority|ca\b)|unable.to.(?:verify|get.(?:local.)?issuer)|PKIX path|certificate.verify.(?:failed|error)|x509: /i,
-    say('term.untrusted'),
-  ],
+  [/unable.to.(?:verify|get.(?:local.)?issuer)|unknown authority|PKIX path building/i, say('term.unknown-issuer')],
+  [/self.signed.cert|unknown ca\b|PKIX path|certificate.verify.(?:failed|error)|x509: /i, say('term.untrusted')],
   [
     /wrong.version.number|handshake.fail|SSLHandshake|SSL_do_handshake|SSL routines|SSLError|\bEPROTO\b|\btls: |HTTP response to HTTPS|unrecognized SSL/i,
     say('term.handshake'),
@@ -109,6 +109,13 @@ const TLS_PROBLEMS: readonly (readonly [RegExp, Message])[] = [
 ];
 const OWN_KEY =
   /key.values.mismatch|private key does not match|no.start.line|PEM (?:lib|data|routines)|bad decrypt|ee key too small/i;
+
+/** Returns what Reknit's own handshake has found wrong with a peer, if that fits what the program complains of. */
+function flawOf({ peer }: Callee, problem: Message | undefined): Message | undefined {
+  const { otherNames, distrust, issuer } = peer?.certificate ?? {};
+  if (problem?.code === 'term.wrong-name') return otherNames && say('term.other-names', { names: otherNames });
+  return problem?.code === 'term.handshake' ? undefined : distrust && say(`term.distrust.${distrust}`, { issuer });
+}
 
 export const tlsFailure: CauseEntry = {
   name: 'tls-failure',
@@ -124,12 +131,24 @@ export const tlsFailure: CauseEntry = {
     const problem = TLS_PROBLEMS.find(([clue]) => says(error, clue))?.[1];
     if (error.headline === facts.probe?.detail)
       return { summary: say('cause.tls-failure.own', { problem }), support: 'said', location: 'deployment' };
-    const { words, blamed } = calleeOf(error, facts);
-    return { summary: say('cause.tls-failure', { service: words, problem }), support: 'said', blamed };
+    const moved = facts.picture === undefined ? [] : movedNamesIn(facts.picture);
+    const moveOf = ({ blamed }: Callee): (typeof moved)[number] | undefined =>
+      moved.find(({ name }) => name === hostOf(blamed?.name ?? ''));
+    const callee = calleeOf(error, facts, (each) => (moveOf(each) ?? flawOf(each, problem)) !== undefined);
+    const [move, values] = [moveOf(callee), { service: callee.words, problem: flawOf(callee, problem) ?? problem }];
+    if (move === undefined) return { summary: say('cause.tls-failure', values), support: 'said', blamed: callee.blamed };
+    return {
+      summary: say('cause.tls-failure.moved', { name: move.name, now: move.now, problem: values.problem }),
+      support: 'said',
+      blamed: callee.blamed,
+      nextStep: say('fix.tls-failure.moved', { name: move.name }),
+    };
   },
   texts: {
     'cause.tls-failure': 'TLS to {service} fails: {problem}',
     'cause.tls-failure.key': 'its TLS certificate and key are damaged or do not match',
+    'cause.tls-failure.moved': 'TLS to {name} fails, and that name now leads to another machine, {now}: {problem}',
+    'fix.tls-failure.moved': 'check the DNS record of {name} and /etc/hosts',
     'cause.tls-failure.own': 'TLS to it fails: {problem}',
     'fix.tls-failure':
       'compare the certificate, its chain and its key with what is expected;  openssl s_client  shows what a server presents',
@@ -193,8 +212,12 @@ const BROKEN =
 export const ANSWERS_BADLY: RegExp =
   /(?:(?<!requests fail with )status|code|HTTP|error|returned|answered|responded)\W{1,3}(?:50[0234]|429)\b|bad gateway|service unavailable|too many requests|rate limit/i;
 
+/** The parsers of JSON say this about HTML. */
+const GOT_WEB_PAGE =
+  /unexpected (?:token|character) \(?'?<|invalid character '<'|(?:json|pars|decod).{0,120}<(?:!doctype|html)\b/i;
+
 const NO_SOCKET = /(?:\.sock|\.s\.PGSQL).{0,40}(?:no such file|ENOENT|\(2\))/;
-const OF_CALL = anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY);
+const OF_CALL = anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY, GOT_WEB_PAGE);
 
 const isDown = ({ state }: DependencyFacts): boolean => state === 'down' || state === 'failing';
 const isUnreachable = ({ peer, dependency }: Pick<Callee, 'peer' | 'dependency'>): boolean =>
@@ -254,6 +277,17 @@ function answeringBadly(error: LoggedError, callee: Callee, facts: CauseFacts): 
       nextStep,
     };
   }
+  if (says(error, GOT_WEB_PAGE)) {
+    const { seen = [], named = [] } = facts.picture?.outside ?? {};
+    const peers = [...seen, ...named].slice(0, 3);
+    // A file or a client may have given it that page.
+    if (peers.length === 0 || facts.failedAtStart) return undefined;
+    return {
+      summary: say('cause.dependency-down.web-page', { peers }),
+      support: 'said',
+      nextStep: say('fix.dependency-down.web-page'),
+    };
+  }
   // Its own clients break connections too.
   if (callee.blamed === undefined || isSilent(facts)) return undefined;
   return {
@@ -297,6 +331,7 @@ export const dependencyDown: CauseEntry = {
         gone && downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined || socketsIn(error).length > 0))
       );
     if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
+    if (isMisdirected(error, facts)) return undefined;
     const socket = pathsOf(error, facts).find(({ path }) => /sock|\.s\.PGSQL/.test(path));
     if (socket !== undefined) return says(error, /denied/i) ? undefined : downCallee(calleeAt(socket.path, facts), 'said');
     const callee = calleeOf(error, facts, isUnreachable);
@@ -325,6 +360,8 @@ export const dependencyDown: CauseEntry = {
     'cause.dependency-down.rate-limit': '{service} applies a rate limit',
     'cause.dependency-down.serves': 'calls to {name} have failed, although {name} serves now',
     'cause.dependency-down.unreachable': '{service} is down or unreachable',
+    'cause.dependency-down.web-page': 'a service answers it with a web page instead of data (it uses {peers})',
+    'fix.dependency-down.web-page': 'repeat its request with  curl  to read that page, which is probably an error page',
     'fix.dependency-down': 'start that service, or correct its address and the firewall',
     'fix.dependency-down.component': 'repair {name} first; see  reknit why {name}',
     'fix.dependency-down.serves':

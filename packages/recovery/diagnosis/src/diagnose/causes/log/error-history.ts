@@ -2,14 +2,17 @@
 import type { Millis } from '@reknit/base';
 import type { MeasuredError } from '@reknit/model';
 import type { LoggedError } from '../facts.js';
+import type { UsualError } from '../picture/look.js';
 import type { ErrorBlock } from './error-blocks.js';
-import { templateOf } from './lines.js';
+import { checksumOfTemplate, templateOf } from './lines.js';
 
 /** The template that was seen longest ago gives way. */
 const TEMPLATES_MAX = 100;
 const REQUESTS_MAX = 8;
 const REQUESTS_TOLD_MAX = 3;
 const REMEMBERED_MS: Millis = 30 * 60_000;
+/** For this long it is told that an error has come in a healthy time too. */
+const KNOWN_MS: Millis = 14 * 24 * 3_600_000;
 /** An error is new if it has become this many times as frequent. */
 const RATE_FACTOR = 5;
 const REPEATS_MIN = 3;
@@ -30,6 +33,7 @@ interface Period {
 }
 
 interface Template {
+  readonly checksum: number;
   block: ErrorBlock;
   counts: { readonly period: Period; count: number }[];
   surgeSince?: number | undefined;
@@ -64,15 +68,44 @@ function requestsSince({ requests }: Template, since: number): Pick<LoggedError,
 export class ErrorHistory {
   readonly #templates: Map<string, Template> = new Map();
   readonly #periods: Period[] = [];
+  /** The errors of its healthy times. */
+  #usual: ReadonlyMap<number, UsualError> = new Map();
+  /** Those of the last agent's last half hour. They stand in until this one has watched for as long. */
+  #earlier: ReadonlyMap<number, UsualError> = new Map();
+
+  recall(usual: readonly UsualError[]): void {
+    this.#usual = new Map(usual.map((each) => [each.key, each]));
+    this.#earlier = new Map([...this.#usual].filter(([, { count }]) => count > 0));
+  }
+
+  /** It was healthy in this span. Returns all that is known to be usual. */
+  learn(from: number, until: number): readonly UsualError[] {
+    const start = Math.max(from, this.#periods[0]?.from ?? from);
+    const isHealthy = (period: Period): boolean => period.wasWell && period.from >= start && period.to <= until;
+    const wellMs = this.#periods.filter(isHealthy).reduce((sum, period) => sum + period.to - period.from, 0);
+    // A failure takes back what was learnt shortly before it.
+    const standing = [...this.#usual].filter(([key, { lastAt }]) => lastAt <= until || this.#earlier.has(key));
+    const usual = new Map(standing.map(([key, each]) => [key, this.#earlier.get(key) ?? { ...each, count: 0 }]));
+    for (const { checksum: key, counts, surgeSince } of this.#templates.values()) {
+      // What the first reading finds may be the end of a failure that is long over.
+      const healthy = counts.filter(({ period }) => isHealthy(period) && period.to > period.from);
+      if (healthy.length > 0 && surgeSince === undefined)
+        usual.set(key, { key, lastAt: healthy.at(-1)!.period.to, count: total(healthy), wellMs });
+    }
+    const kept = [...usual.values()].filter(({ lastAt }) => until - lastAt < KNOWN_MS).sort((a, b) => b.lastAt - a.lastAt);
+    this.#usual = new Map(kept.slice(0, TEMPLATES_MAX).map((each) => [each.key, each]));
+    return [...this.#usual.values()];
+  }
 
   /** Adds the errors that were written since the last call. @param weight is above 1 if only a part of the output was read */
   add(blocks: readonly ErrorBlock[], at: number, weight = 1): void {
     const period = { from: this.#periods.at(-1)?.to ?? at, to: at, wasWell: false };
     this.#periods.push(period);
+    if (this.#periods[0]!.to < at - REMEMBERED_MS && this.#earlier.size > 0) this.#earlier = new Map();
     while (this.#periods[0]!.to < at - REMEMBERED_MS) this.#periods.shift();
     for (const block of blocks) {
       const key = keyOf(block);
-      const template = this.#templates.get(key) ?? { block, counts: [], requests: new Map() };
+      const template = this.#templates.get(key) ?? { checksum: checksumOfTemplate(key), block, counts: [], requests: new Map() };
       const last = template.counts.at(-1);
       template.block = block;
       if (block.request !== undefined) noteRequest(template, block.request, at);
@@ -170,24 +203,28 @@ export class ErrorHistory {
   }
 
   #ifNew(template: Template, since: number): LoggedError | undefined {
-    const { block, counts, surgeSince } = template;
+    const { checksum, block, counts, surgeSince } = template;
     const lastAt = counts.at(-1)!.period.to;
     if (lastAt <= since) return undefined;
     const start = surgeSince === undefined ? since : Math.min(since, surgeSince - 1);
     const isBefore = ({ to, wasWell }: Period): boolean => wasWell && to <= start;
     const recent = counts.filter(({ period }) => period.to > start);
-    const [count, countBefore] = [total(recent), total(counts.filter(({ period }) => isBefore(period)))];
+    const earlier = this.#earlier.get(checksum) ?? { count: 0, wellMs: 0 };
+    const [count, countBefore] = [total(recent), earlier.count + total(counts.filter(({ period }) => isBefore(period)))];
     const first = recent[0]!.period;
     if (countBefore > 0 && surgeSince === undefined) {
-      const wellMs = this.#periods.filter(isBefore).reduce((sum, { from, to }) => sum + to - from, 0);
+      const wellMs = this.#periods.filter(isBefore).reduce((sum, { from, to }) => sum + to - from, earlier.wellMs);
       const expected = (countBefore / Math.max(1, wellMs)) * (this.#periods.at(-1)!.to - first.from);
-      if (count < Math.max(REPEATS_MIN, RATE_FACTOR * expected)) return undefined;
+      // The first reading of an agent may reach far back, and so has no rate.
+      const dated = earlier.count > 0 ? total(recent.filter(({ period }) => period.to > period.from)) : count;
+      if (dated < Math.max(REPEATS_MIN, RATE_FACTOR * expected)) return undefined;
     }
+    const seenWellAt = countBefore === 0 ? this.#usual.get(checksum)?.lastAt : undefined;
     const wasTolerated = recent.filter(({ period }) => period.wasWell).length > 1;
     const { from, to } = counts.findLast(
       ({ period }, at) => at === 0 || period.from - counts[at - 1]!.period.to > PAUSE_MS_MAX,
     )!.period;
     const counted = { wasTolerated, began: { from, to }, count, countBefore, firstAt: first.to, lastAt };
-    return { ...block, source: 'log', ...counted, ...requestsSince(template, start) };
+    return { ...block, source: 'log', ...counted, ...(seenWellAt && { seenWellAt }), ...requestsSince(template, start) };
   }
 }

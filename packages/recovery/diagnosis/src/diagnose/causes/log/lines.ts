@@ -1,6 +1,6 @@
 // Prepares single log lines: bounds them, unpacks JSON, removes what a client has chosen, and reduces them to templates.
 // Every pattern here and in the catalogue has bounded gaps, so that its time is linear in the length of a line.
-import { parseJson } from '@reknit/base';
+import { crc32c, parseJson, utf8Encode } from '@reknit/base';
 
 /** A longer line is a dump, and its message is at the beginning. */
 const LINE_CHARACTERS_MAX = 1000;
@@ -93,5 +93,7 @@ export const templateOf = (line: string): string =>
     .replace(/\*[\s*:,+]*/g, '* ')
     .trim()
     .slice(0, TEMPLATE_CHARACTERS_MAX);
+
+export const checksumOfTemplate = (template: string): number => crc32c(utf8Encode(template));
 
 const VARYING = /[\d/]|^(?:[a-f]{6,}|Mon|Tue|Wed|Thu|Fri|Sat|Sun|Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)$/;

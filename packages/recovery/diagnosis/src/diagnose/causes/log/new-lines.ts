@@ -1,6 +1,6 @@
 // Finds the lines that a program has not written before. It may explain a failure without any of the words that errors have.
 import { mayHoldErrors } from './error-blocks.js';
-import { requestIn, templateOf, unpack } from './lines.js';
+import { checksumOfTemplate, requestIn, templateOf, unpack } from './lines.js';
 
 /** The template that was seen longest ago gives way. */
 const TEMPLATES_MAX = 200;
@@ -21,6 +21,24 @@ export interface NewLine {
 export class NewLines {
   readonly #byTemplate: Map<string, NewLine> = new Map();
 
+  /** The templates of its healthy time under earlier agents. */
+  #earlier: ReadonlySet<number> = new Set();
+  #usual: readonly number[] = [];
+
+  recall(usual: readonly number[]): void {
+    [this.#earlier, this.#usual] = [new Set(usual), usual];
+  }
+
+  /** It was healthy in this span. Returns all that is known to be usual. */
+  learn(from: number, until: number): readonly number[] {
+    const seen = [...this.#byTemplate].filter(([, { firstAt, lastAt }]) => firstAt <= until && lastAt > from);
+    this.#usual = [...new Set([...seen.map(([template]) => checksumOfTemplate(template)), ...this.#usual])].slice(
+      0,
+      TEMPLATES_MAX,
+    );
+    return this.#usual;
+  }
+
   add(output: readonly string[], at: number): void {
     const own = output.filter((line) => /^\S/.test(line) && requestIn(line) === undefined).slice(-LINES_MAX);
     for (const line of own.flatMap((each) => unpack(each).slice(0, 1))) {
@@ -34,7 +52,9 @@ export class NewLines {
 
   /** Returns the last lines that were first written after that moment, the latest first. */
   since(moment: number): readonly NewLine[] {
-    const fresh = [...this.#byTemplate.values()].filter(({ firstAt }) => firstAt > moment);
+    const fresh = [...this.#byTemplate].flatMap(([template, line]) =>
+      line.firstAt > moment && !this.#earlier.has(checksumOfTemplate(template)) ? line : [],
+    );
     return fresh.slice(-TOLD_MAX).reverse();
   }
 

@@ -2,6 +2,7 @@
 import type { Millis } from '@reknit/base';
 import { CURRENT_MS } from '../cause-entry.js';
 import type { CauseFacts, LoggedError } from '../facts.js';
+import { addressesIn, canonicalAddress, socketsIn } from './mentions.js';
 
 /** The first of these words is the level of a line. PostgreSQL repeats a client's text under the last four. */
 const LEVEL = /\b(?:(HINT|NOTICE|DETAIL|CONTEXT|STATEMENT|QUERY): {2}|ERROR|FATAL|PANIC|WARNING|LOG)/;
@@ -34,11 +35,18 @@ export const isOwnDoing = ({ headline }: LoggedError, { isDatabase = false }: Ca
 const passesAnswerOn = ({ isProxy, probe }: CauseFacts): boolean =>
   isProxy === true && probe?.outcome === 'bad' && /^(?!50[234])\d{3}\b/.test(probe.detail);
 
+/** The server that this error is about runs, and listens elsewhere. */
+export const isMisdirected = (error: LoggedError, { picture }: CauseFacts): boolean =>
+  picture?.misdirections?.some(({ asked, taker }) => {
+    const named = [...addressesIn(error), ...socketsIn(error)];
+    return taker === undefined && (named.length === 0 || named.includes(canonicalAddress(asked)));
+  }) === true;
+
 /** A callee was away for a moment, as for a deploy, and the program has been failing with another error since. */
 export function isOvertaken(error: LoggedError, facts: CauseFacts): boolean {
   const { errors, peers, dependencies } = facts;
   const isRefusal = ({ lines }: LoggedError): boolean => lines.some((line) => REFUSED.test(line));
-  if (error.source !== 'log' || !isRefusal(error)) return false;
+  if (error.source !== 'log' || !isRefusal(error) || isMisdirected(error, facts)) return false;
   if (peers.some(({ reach = 'accepted' }) => reach !== 'accepted')) return false;
   if (dependencies.some(({ state }) => state === 'down' || state === 'failing')) return false;
   if (passesAnswerOn(facts) && facts.at - error.lastAt > CEASED_MS) return true;
@@ -75,6 +83,6 @@ export function hasCeased(error: LoggedError, facts: CauseFacts): boolean {
     peers.length > 0 &&
     peers.every(({ reach = 'accepted' }) => reach === 'accepted') &&
     dependencies.every((each) => each.state !== 'down');
-  if (isAnswered && error.lines.some((line) => REFUSED.test(line))) return true;
+  if (isAnswered && !isMisdirected(error, facts) && error.lines.some((line) => REFUSED.test(line))) return true;
   return isOvertaken(error, facts) || wasSurvived(error, facts) || (state === 'well' && at - error.lastAt > CURRENT_MS);
 }
