@@ -67,7 +67,8 @@ test('a command goes to the hosts that have its target', async () => {
   expect(await onA('logs', 'note')).toMatchObject({ code: 0, output: 'note-1 | only on b\n' });
   expect(JSON.parse((await onA('history', '--host', 'b', '--json')).output)).toMatchObject({
     dataDir: site.path('b'),
-    revisions: [{ by: 'reknit up' }, { by: expect.stringMatching(/@a$/) }],
+    revisions: [{ by: 'reknit up' }],
+    restarts: [{ component: 'web', by: expect.stringMatching(/@a$/), outcome: 'applied' }],
   });
   expectFailure(await onA('scale', 'note', '0'), 2, /host a has no component "note", only web.*--host NAME/);
   expect((await onA('status')).output).toMatch(/agent +on b +alive/);

@@ -105,7 +105,7 @@ test('a revision outlives an unchanged file, and hosts that differ fail only the
     await world.wait(2000);
     expect(stepsOf(await fleet.apply(web('v2')))).toEqual(['restart web-1 on a: done']);
     await fleet.settled();
-    expect([fleet.revisions, (await fleet.apply(web('v2'))).rollout]).toEqual([[6, 6, 6], undefined]);
+    expect([fleet.revisions, (await fleet.apply(web('v2'))).rollout]).toEqual([[4, 4, 4], undefined]);
   }));
 
 test('an instance that fails on one host after a verified deploy moves to another', () =>
@@ -139,7 +139,7 @@ test('a restart names a host whose instance it has missed, although that host is
       await world.apply({ kind: 'cut-off', host: 'c' });
       await world.wait(10_000);
       const restarting = fleet.restart('db');
-      await fleet.until(() => fleet.configOf('a').rollout !== undefined);
+      await fleet.until(() => fleet.rolloutsOf('a').length > 0);
       await world.apply({ kind: 'reconnect' });
       expect(await restarting).toMatchObject({ rollout: { phase: 'applied' }, behind: [{ host: 'c' }] });
     },

@@ -54,7 +54,8 @@ export function disturbRollout(seed: number, count: number = HOSTS.length): Prom
     const told = await typed;
     await fleet.settled();
     const isHarmless = fault.kind === 'kill-agent' || fault.kind === 'lose-store';
-    const { phase, steps = [] } = (count === 1 ? fleet.configOf('a') : fleet.configOf('a').fleetRecord)?.rollout ?? {};
+    const restart = hosts.flatMap((host) => fleet.rolloutsOf(host)).find(({ restartOf }) => restartOf !== undefined);
+    const { phase, steps = [] } = restart ?? (count === 1 ? fleet.configOf('a') : fleet.configOf('a').fleetRecord)?.rollout ?? {};
     const wanted = phase === 'applied' && change !== 'restart' ? 'v2' : 'v1';
     const declared = hosts.map((host) => fleet.configOf(host).components!.at(-1)!.env.VERSION);
     const isJobLost = victim === 'c' && steps[0]?.outcome === 'failed';
@@ -62,6 +63,7 @@ export function disturbRollout(seed: number, count: number = HOSTS.length): Prom
     const kept = Object.entries((await world.look()).processes).filter(([subject, pid]) => processes[subject] === pid);
     const promises = {
       'all hosts have one revision': new Set(fleet.revisions).size === 1,
+      'a restart is no revision': change !== 'restart' || fleet.revisions[0] === 1,
       [`everything runs ${wanted}`]: [...declared, ...(await fleet.versions())].every((version) => version === wanted),
       'a good change is applied, and a bad one undone': phase === undefined || phase === (isGood ? 'applied' : 'restored'),
       'the command tells the outcome': told === undefined || told === phase,

@@ -1,7 +1,7 @@
 // One to three production agents in virtual time, for the tests of rollouts. Each host starts from the first file, and later
 // versions reach it only as revisions.
 import { readFileSync, writeFileSync } from 'node:fs';
-import { isUnderWay } from '@reknit/host/agent';
+import { isUnderWay, type Rollout, restartsIn } from '@reknit/host/agent';
 import { applyFile, type ChangeOptions, type ChangeResult, restartComponent } from '@reknit/operations/apply';
 import { askAgent, readAgentConfig } from '@reknit/operations/cluster';
 import { OPERATOR } from '../truth/virtual/commands.js';
@@ -94,6 +94,12 @@ export class VirtualFleet {
     return readAgentConfig(this.world.pathOf(host))!;
   }
 
+  /** Lists the latest deploy of a host, and the latest restart of each component. */
+  rolloutsOf(host: Host): readonly Rollout[] {
+    const restarts = [...restartsIn(this.world.pathOf(host)).latest.values()];
+    return [this.configOf(host), ...restarts].flatMap(({ rollout }) => rollout ?? []);
+  }
+
   get revisions(): readonly (number | undefined)[] {
     return this.hosts.map((host) => this.configOf(host).revision);
   }
@@ -114,10 +120,9 @@ export class VirtualFleet {
   }
 
   untilStep(subject: string, outcome: 'done' | undefined, on: Host = 'a'): Promise<void> {
-    return this.until(() => {
-      const { rollout } = this.configOf(on);
-      return isUnderWay(rollout) && rollout!.steps!.find((step) => step.outcome === outcome)?.subject === subject;
-    });
+    const isThere = (rollout: Rollout): boolean =>
+      isUnderWay(rollout) && rollout.steps!.find((step) => step.outcome === outcome)?.subject === subject;
+    return this.until(() => this.rolloutsOf(on).some(isThere));
   }
 
   /** Waits until all hosts have the same record, nothing is under way, and `status` is content. */
@@ -125,7 +130,7 @@ export class VirtualFleet {
     return this.until(async () => {
       const configs = this.hosts.map((host) => this.configOf(host));
       const stamps = new Set(configs.map(({ fleetRecord }) => JSON.stringify(fleetRecord?.stamp)));
-      if (stamps.size > 1 || configs.some(({ rollout }) => isUnderWay(rollout))) return false;
+      if (stamps.size > 1 || this.hosts.some((host) => this.rolloutsOf(host).some(isUnderWay))) return false;
       return (await this.world.status('a')).health === 'healthy';
     }, 1000);
   }

@@ -67,7 +67,7 @@ export const FORMATS: Readonly<Record<Format, readonly FormatSince[]>> = {
   'reknit/turns/': [{ level: FLOOR_LEVEL, format: 1 }],
 };
 
-export type Feature = 'schedules' | 'database-tunnels' | 'held-jobs';
+export type Feature = 'schedules' | 'database-tunnels' | 'held-jobs' | 'restart-orders';
 
 /** Features that older versions would misunderstand although no format changes. */
 export const FEATURES: Readonly<Record<Feature, number>> = {
@@ -77,6 +77,8 @@ export const FEATURES: Readonly<Record<Feature, number>> = {
   schedules: 11,
   /** An older agent runs no tunnel, and would not recognise the upstream of a replica that streams through one. */
   'database-tunnels': 11,
+  /** An older agent follows and attempts a restart only if that is a revision. */
+  'restart-orders': 11,
 };
 
 /** The level that this version speaks. */

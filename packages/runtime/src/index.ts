@@ -17,5 +17,6 @@ export { Pacer } from './pacer.js';
 export type { ProcessExit, Processes, ProcessIdentity, ProcessState, SpawnOptions } from './processes.js';
 export { MARKER_DESCRIPTOR } from './processes.js';
 export type { Random } from './random.js';
+export { readText } from './read-text.js';
 export { type ReplaceOptions, replaceFile } from './replace-file.js';
 export type { Runtime } from './runtime.js';

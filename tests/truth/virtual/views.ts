@@ -10,7 +10,11 @@ import { Overviews } from '../../../packages/operations/src/dashboard/overview.j
 import type { View } from '../world.js';
 
 /** The list of incidents and the leader come from the store, which would take time. No rule reads them. */
-const WITHOUT_STORE = { specification: { report: {} }, history: { findLeader: async () => undefined } };
+const WITHOUT_STORE = {
+  specification: { report: {} },
+  restarts: { reports: () => [] },
+  history: { findLeader: async () => undefined },
+};
 const NO_INCIDENTS = { open: async () => [] } as unknown as Incidents;
 
 export async function viewOf(engine: Engine): Promise<Pick<View, 'status' | 'why' | 'dashboard'>> {

@@ -68,7 +68,9 @@ function addHistory(program: ReknitCommand): void {
   program
     .command('history')
     .summary('List the deployed revisions')
-    .description('Lists the last revisions on this host, the newest last: who made each, what it changed, and how it ended.')
+    .description(
+      'Lists the last revisions on this host, the newest last: who made each, what it changed, and how it ended. The last restarts of components follow.',
+    )
     .option('--data <dir>', NEAREST_DATA)
     .locates()
     .json('history')

@@ -1,4 +1,4 @@
-// `reknit history`: the revisions of the declaration, the newest last.
+// `reknit history`: the revisions of the declaration and the recent restarts, the newest last.
 
 import { type History, listRevisions } from '@reknit/operations/apply';
 import { task } from '@reknit/operations/cluster';
@@ -13,6 +13,7 @@ import { terminalFor } from '../output/terminal.js';
 type Entry = History['revisions'][number];
 
 const OUTCOMES: Partial<Record<Entry['outcome'], string>> = { restored: 'rolled back', restoring: 'rolling back' };
+const RESTART_OUTCOMES: typeof OUTCOMES = { applying: 'under way', applied: 'complete' };
 
 export const HISTORY = task('history', v.object({}), ({ data }: { readonly data?: string }) => listRevisions(data));
 
@@ -27,15 +28,30 @@ export async function history(options: JsonFlag & { readonly data?: string }): P
     each.by,
     `${OUTCOMES[each.outcome] ?? each.outcome}${each.isOfFleet ? ' (fleet)' : ''}${each.regressions ? ', worse' : ''}`,
     ...(hasReleases ? [describeReleases(each)] : []),
-    [describeChanges(each), ...(each.killed ? [`killed ${each.killed.join(', ')} at the end of stop.grace`] : [])].join('; '),
+    [describeChanges(each), ...describeKills(each)].join('; '),
   ]);
   if (rows.length > 0)
     printTable(terminal, ['revision', 'started', 'by', 'outcome', ...(hasReleases ? ['release'] : []), ''], rows);
   else terminal.line(`  No history is recorded in ${found.dataDir}.`);
   for (const { revision, regressions = [] } of found.revisions)
     for (const { component, summary } of regressions) terminal.line(`  ${revision}: ${component}: ${summary}`);
+  // The agent of a host that is not upgraded yet lists no restarts.
+  const restarts = (found.restarts ?? []).map((each) => [
+    each.component,
+    dateTime(each.at).slice(0, -'.000'.length),
+    each.by,
+    `${RESTART_OUTCOMES[each.outcome] ?? each.outcome}${each.isOfFleet ? ' (fleet)' : ''}`,
+    describeKills(each).join(),
+  ]);
+  if (restarts.length > 0) {
+    terminal.line();
+    printTable(terminal, ['restart of', 'started', 'by', 'outcome', ''], restarts);
+  }
   return EXIT.ok;
 }
+
+const describeKills = ({ killed }: { readonly killed?: readonly string[] | undefined }): readonly string[] =>
+  killed ? [`killed ${killed.join(', ')} at the end of stop.grace`] : [];
 
 /** Names the releases of the components that it has changed, or else all. */
 function describeReleases({ releases, changes }: Entry): string {

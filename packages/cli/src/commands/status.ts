@@ -135,6 +135,7 @@ function reportJson({
     upgrade: upgrade ?? null,
     revision: agent?.declaration.revision ?? null,
     rollout: agent?.declaration.rollout ?? null,
+    restarts: agent?.restarts?.flatMap(({ rollout }) => rollout ?? []),
     releases: agent?.releases,
     backup: agent?.backup ?? null,
     pauses: agent?.pauses ?? [],
@@ -221,9 +222,12 @@ function show(terminal: Terminal, report: Report): void {
   terminal.line(`  ${report.silentPid === undefined ? adviceOf(asked, Date.now()) : silentAgentSentence(report.silentPid)}`);
 }
 
+const rolloutsOf = (agent: AgentStatus | undefined): readonly AgentStatus['declaration'][] =>
+  agent === undefined ? [] : [agent.declaration, ...(agent.restarts ?? [])];
+
 const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
   [
-    ...drainedSentences(agent?.declaration.rollout),
+    ...rolloutsOf(agent).flatMap(({ rollout }) => drainedSentences(rollout)),
     agent?.unsharedRestraints,
     agent?.undeliveredPage,
     ...(agent?.pageWarnings ?? []),
@@ -239,8 +243,8 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
       `  ${paint.yellow(isPlannedChange(each) ? 'change' : 'open')}  ${each.subject}  ${each.phase.kind}  ${each.id}`,
     );
   for (const line of releaseLines(agent?.releases)) terminal.line(line);
-  const change = rolloutSentence(agent?.declaration);
-  if (change !== undefined) terminal.line(`  ${paint.yellow('change')}  ${change}`);
+  for (const change of rolloutsOf(agent).flatMap((each) => rolloutSentence(each) ?? []))
+    terminal.line(`  ${paint.yellow('change')}  ${change}`);
   for (const text of warningsOf(agent)) terminal.line(`  ${paint.red('warning')}  ${text}`);
   for (const line of restraintLines(paint, agent)) terminal.line(line);
   for (const host of agent?.drainedHosts ?? [])

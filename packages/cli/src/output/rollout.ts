@@ -7,6 +7,7 @@ import {
   drainedSubjects,
   failedClosingSteps,
   isUnderWay,
+  nameOfRollout,
   type Rollout,
   type RolloutReport,
   type Step,
@@ -225,15 +226,16 @@ function endOf({ phase, steps = [], cancelledBy }: Rollout, isRestart: boolean):
 /** Returns one line for `status`, or undefined unless a change is under way or was left half done. */
 export function rolloutSentence({ rollout, ...progress }: Partial<RolloutReport> = {}): string | undefined {
   if (rollout === undefined) return undefined;
-  const { revision, by, phase, steps = [] } = rollout;
+  const { by, phase, restartOf, steps = [] } = rollout;
+  const name = `${nameOfRollout(rollout)} by ${by}`;
   const failed = steps.findLast(({ outcome }) => outcome === 'failed');
-  if (phase === 'failed' && failed === undefined) return `revision ${revision} by ${by} was cancelled by ${rollout.cancelledBy}`;
-  if (phase === 'failed') return `revision ${revision} by ${by} has failed at ${failed?.subject}: ${failed?.detail}`;
+  if (phase === 'failed' && failed === undefined) return `${name} was cancelled by ${rollout.cancelledBy}`;
+  if (phase === 'failed') return `${name} has failed at ${failed?.subject}: ${failed?.detail}`;
   const step = isUnderWay(rollout) ? currentStep(rollout) : undefined;
   if (step === undefined) return undefined;
   const doing = waitOf(progress) ?? wordsOf(step).begun;
-  const what = phase === 'applying' ? 'is being applied' : 'is being undone';
-  return `revision ${revision} by ${by} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}${deadlineOf(progress)}`;
+  const what = restartOf !== undefined ? 'is under way' : phase === 'applying' ? 'is being applied' : 'is being undone';
+  return `${name} ${what}, step ${steps.indexOf(step) + 1} of ${steps.length}: ${step.subject}, ${doing}${deadlineOf(progress)}`;
 }
 
 export const drainedSentences = (rollout: Rollout | undefined): readonly string[] =>

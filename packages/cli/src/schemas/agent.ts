@@ -104,6 +104,19 @@ export const AGENT_OUTPUTS = {
       ),
       undoes: v.optional(integer('the failed revision that this one rolls back')),
     }),
+    restarts: v.optional(
+      rows(
+        {
+          component: text(),
+          at: number(),
+          by: text(),
+          outcome: oneOf(['applying', 'restoring', 'applied', 'restored', 'failed', 'interrupted']),
+          isOfFleet: v.optional(flag()),
+          killed: v.optional(list(text(), 'the instances that it has killed at the end of stop.grace')),
+        },
+        'the last restarts of components, which are no revisions',
+      ),
+    ),
   }),
   incident: document('reknit incident ID --json', '', { source: SOURCE, incident: COMMANDS.incident.result }),
   incidents: document('reknit incidents --json', '', {

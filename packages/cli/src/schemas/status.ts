@@ -118,6 +118,9 @@ export const STATUS_OUTPUT = document('reknit status --json', '', {
   rollout: v.nullish(
     anyObject('The latest change of the declaration: revision, by, phase, and changes and steps as in apply.schema.json.'),
   ),
+  restarts: v.optional(
+    v.array(anyObject('A restart that is under way, or has failed since the last deploy: restartOf, by, phase and steps.')),
+  ),
   unsafe: UNSAFE,
   releases: v.optional(
     rows({

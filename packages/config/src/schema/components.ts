@@ -62,7 +62,12 @@ export function components<Kind extends Component>(component: Schema<Kind>): Sch
     if (scope.fleetHosts === undefined || given.isInWrongFile) return all;
     return all.map((each) => ({
       ...each,
-      policy: { ...each.policy, digest: digestOf(each.name, given.get(each.name)), ...jobsNeededBy(each, all) },
+      policy: {
+        ...each.policy,
+        digest: digestOf(each.name, given.get(each.name)),
+        ...jobsNeededBy(each, all),
+        ...markOfJob(each, all),
+      },
     }));
   });
 }
@@ -71,6 +76,10 @@ function jobsNeededBy({ policy: { dependsOn } }: Component, all: readonly Compon
   const jobs = dependsOn.filter((need) => all.some(({ name, policy }) => name === need && policy.oneShot === true));
   return jobs.length === 0 ? {} : { jobs };
 }
+
+/** The host of a job does not get the components that run only on others. */
+const markOfJob = ({ name, policy }: Component, all: readonly Component[]): Pick<Policy, 'hasNoDependants'> =>
+  policy.oneShot === true && all.every((each) => !each.policy.dependsOn.includes(name)) ? { hasNoDependants: true } : {};
 
 function refuseSharedPorts(all: readonly Component[], given: Field): void {
   const owners = new Map<number, string>();

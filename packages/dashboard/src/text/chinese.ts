@@ -277,6 +277,7 @@ export const CHINESE = {
   'What people have done through the dashboard of this host.': '通过本主机的仪表盘执行过的操作。',
 
   // Components
+  'Restart of {name}': '重启 {name}',
   'Rollout of revision {n}': '发布修订版本 {n}',
   '{done} of {all} steps': '已完成 {done}/{all} 步',
   'Stop the rollout': '停止发布',

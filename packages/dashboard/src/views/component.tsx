@@ -83,7 +83,12 @@ function Detail(detail: ComponentDetail): JSX.Element {
               <SubjectList host={host} />
             </Card>
           ))}
-          {overview.rollout?.rollout.steps?.some(({ subject }) => localSubjects.includes(subject)) && <Rollout />}
+          {[overview.restarts ?? [], overview.rollout ?? []]
+            .flat()
+            .filter(({ rollout }) => rollout.steps?.some(({ subject }) => localSubjects.includes(subject)))
+            .map((view) => (
+              <Rollout key={view.rollout.restartOf ?? ''} view={view} />
+            ))}
         </div>
         <div class="stack">
           <OwnIncidents name={name} />

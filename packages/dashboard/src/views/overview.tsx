@@ -25,7 +25,9 @@ const WORST_FIRST: readonly HealthCondition['state'][] = ['down', 'degraded', 'u
 
 export function OverviewView(): JSX.Element {
   const { overview, session } = useFleet();
-  const phase = overview.rollout?.rollout.phase;
+  const underWay = [overview.rollout ?? [], overview.restarts ?? []]
+    .flat()
+    .filter(({ rollout: { phase } }) => phase === 'applying' || phase === 'restoring');
   return (
     <>
       <Summary />
@@ -77,7 +79,9 @@ export function OverviewView(): JSX.Element {
               <IncidentList incidents={overview.open} />
             </Card>
           )}
-          {(phase === 'applying' || phase === 'restoring') && <Rollout />}
+          {underWay.map((view) => (
+            <Rollout key={view.rollout.restartOf ?? ''} view={view} />
+          ))}
           <Recent />
           <Events />
         </div>

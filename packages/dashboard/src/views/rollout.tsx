@@ -1,7 +1,7 @@
-// The progress of this host's latest rollout.
+// The progress of this host's latest deploy, or of a restart.
 
+import type { RolloutView } from '@reknit/operations/dashboard-api';
 import type { JSX } from 'preact';
-import { useFleet } from '../fleet.js';
 import { ActionButton } from '../parts/action-button.js';
 import { Badge, Card, Notice } from '../parts/basics.js';
 import { CauseDetails, CauseSummary } from '../parts/cause.js';
@@ -15,16 +15,16 @@ const OUTCOMES: Readonly<Record<'done' | 'skipped' | 'failed', Look>> = {
   failed: ['bad', 'Failed'],
 };
 
-export function Rollout(): JSX.Element | null {
-  const view = useFleet().overview.rollout;
-  if (view === undefined) return null;
-  const { revision, by, phase, steps = [] } = view.rollout;
+export function Rollout({ view }: { readonly view: RolloutView }): JSX.Element {
+  const { revision, restartOf, by, phase, steps = [] } = view.rollout;
   const ended = steps.filter(({ outcome }) => outcome !== undefined).length;
   const isRunning = phase === 'applying' || phase === 'restoring';
   const current = isRunning ? steps.findIndex(({ outcome }) => outcome === undefined) : -1;
   const progress = t('{done} of {all} steps', { done: ended, all: steps.length });
+  const title =
+    restartOf === undefined ? t('Rollout of revision {n}', { n: revision }) : t('Restart of {name}', { name: restartOf });
   return (
-    <Card title={t('Rollout of revision {n}', { n: revision })} aside={<Badge look={ROLLOUTS[phase]} />}>
+    <Card title={title} aside={<Badge look={ROLLOUTS[phase]} />}>
       <div class="body stack">
         <div class="row spread">
           <span class="muted">

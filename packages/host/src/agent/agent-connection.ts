@@ -126,10 +126,10 @@ export function connectionOf(client: AgentClient, name: string) {
       (await call('pause', { forMs, by, ...scope })).pauses,
     resume: async ({ by = OPERATOR, ...scope }: PauseScope = {}) => (await call('resume', { by, ...scope })).pauses,
     apply: (request: InputOf<'apply'>) => call('apply', request),
-    rollout: (after: number) => call('rollout', { after }),
+    rollout: (after: number, restartOf?: string) => call('rollout', { after, restartOf }),
     cancelRollout: (by: string) => call('cancel-rollout', { by }),
     restartComponent: (component: string, by: string, confirm?: readonly string[]) =>
-      call('restart-component', { component, by, confirm }),
+      call('restart-component', { component, by, confirm, isOrder: true }),
     switchover: (component: string, { by = OPERATOR, ...order }: Options<'switchover'>) =>
       call('switchover', { component, by, ...order }),
     copies: (component: string) => call('copies', { component }),

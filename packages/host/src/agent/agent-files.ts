@@ -45,6 +45,7 @@ export const SOCKET_PATH_MAX = 107;
 
 export const agentDirectory = (dataDir: string): string => join(resolve(dataDir), 'agent');
 export const journalDirectory = (dataDir: string): string => join(agentDirectory(dataDir), 'journal');
+export const restartsPath = (dataDir: string): string => join(agentDirectory(dataDir), 'restarts.json');
 export const runsDirectory = (dataDir: string): string => join(agentDirectory(dataDir), 'runs');
 export const agentLogPath = (dataDir: string): string => join(agentDirectory(dataDir), 'agent.log');
 export const lockPath = (dataDir: string): string => join(agentDirectory(dataDir), 'lock');

@@ -1,6 +1,7 @@
 // The agent of one machine: drivers, gossip, engine, rollouts, backup, pages and the control socket. Its subjects outlive it: when it
 // exits, by a signal or by force, they keep running and the next agent adopts them. Only `stop-all` stops them.
 
+import { newestLevel, speaks } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/config';
 import { createAgentCore, ENGINE_DEFAULTS, type Engine } from '@reknit/engine';
@@ -8,7 +9,7 @@ import type { DeclarationReport } from '@reknit/health';
 import { createEtcdStoreClient, createExistingEtcdClient, createShardedStore, type ExistingEtcd } from '@reknit/members';
 import { Journal, NO_STORE, RunBook, subjectOfRuns } from '@reknit/model';
 import type { ComponentDriver } from '@reknit/programs';
-import { componentsInEffect } from '@reknit/rollout';
+import { componentsInEffect, type Restarts } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import { createAgentDriver, otherUrlsOf } from './agent-driver.js';
 import { AgentError } from './agent-error.js';
@@ -26,6 +27,7 @@ import { startControlServer } from './control-server.js';
 import { comparisonRecords } from './desired/comparisons.js';
 import { afterFallBack, FallBacks } from './desired/fall-backs.js';
 import { FleetRollouts } from './desired/fleet-rollouts.js';
+import { restartsFileOf } from './desired/history.js';
 import { knownNames } from './desired/instance-names.js';
 import { versionOfJob } from './desired/job-versions.js';
 import { findObstacle, obstaclesOf } from './desired/obstacles.js';
@@ -98,6 +100,14 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     examiner: drivers.examiner,
     watch: () => specification.declaration.watch,
   });
+  // A restart of this host alone needs no store, so it does not wait to learn the level.
+  let level = newestLevel();
+  const takesOrders = (): boolean => speaks(level, 'restart-orders');
+  const onLevel = (stored: number): void => {
+    level = stored;
+    replication.noteLevel?.(stored);
+  };
+  const followsFleet = config.gossip?.remoteCommands === true;
   const { engine, rollouts, ...core } = createAgentCore({
     runtime,
     driver: afterFallBack(delayingOrderlyExits(driver, clock), () => void fallBacks.record()),
@@ -106,7 +116,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     observer,
     otherEndpoints: otherUrlsOf(config),
     ...(config.gossip && { host: config.gossip.host ?? hostName, fencingWatchdog }),
-    ...(config.gossip && { onLevel: (level: number) => replication.noteLevel?.(level) }),
+    ...(config.gossip && { onLevel }),
     ...(killSwitch && { killSwitch }),
     settings: settingsOf(config),
     hostName,
@@ -117,7 +127,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       clocks: () => gossip?.clocks ?? [],
       onRemoved: (job) => processDriver().forget([subjectOfRuns(job)]),
     },
-    moves: moveOptionsOf(config, specification, processDriver),
+    moves: moveOptionsOf(config, specification, processDriver, (): boolean => restarts.isChanging),
     replication: { ...replication, isSingleMachine: config.gossip === undefined },
     health: {
       ...healthOptionsOf(config, { clock, fleet: gossip, etcd: existing?.external, backup: () => running.backup?.report() }),
@@ -133,6 +143,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     },
     rollouts: {
       journal: specification,
+      orders: { ...restartsFileOf(config.dataDir), runs, followsFleet },
       rules: COMPONENT_RULES,
       driver: rolloutDriver,
       isInFleet: config.gossip !== undefined,
@@ -166,9 +177,20 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       events.add(event);
     },
   });
+  const restarts: Restarts = core.restarts!;
   const fleetRollouts: FleetRollouts | undefined =
     gossip &&
-    new FleetRollouts(config, platform, { engine, rollouts, specification, store, gossip, processDriver: rolloutDriver, peerOf });
+    new FleetRollouts(config, platform, {
+      engine,
+      rollouts,
+      restarts,
+      takesOrders,
+      specification,
+      store,
+      gossip,
+      processDriver: rolloutDriver,
+      peerOf,
+    });
   running.engine = engine;
   const routes = platform.openRoutes?.(engine);
   const stopRequest = pendingStop(config.dataDir, runtime.processes);
@@ -199,6 +221,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     events,
     dispatch,
     specification,
+    restarts,
     found: watched,
     backup: () => backup.report(),
     owners: () => drivers.ownedDriver().owners,
@@ -219,6 +242,8 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
     engine,
     runtime,
     rollouts,
+    restarts,
+    takesOrders,
     specification,
     runs,
     found: () => watched.components,
@@ -244,6 +269,7 @@ export async function createAgent(config: AgentConfig, platform: AgentPlatform):
       backup: backup.report(),
       dashboardUrl: dashboard?.url,
       watch: describeWatch(specification.declaration, watched),
+      restarts: restarts.reports(),
       releases: specification.releases(fallBacks.inForce),
     }),
     withVotes: (why) => (gossip === undefined ? why : withVotes(why, gossip, driver.subjects)),

@@ -10,6 +10,7 @@ export {
   inheritedFrom,
   isChanging,
   isUnderWay,
+  nameOfRollout,
   newGoal,
   type OrderAction,
   orderGoal,
@@ -54,7 +55,7 @@ export type { DashboardServer, DashboardSources, LoadDashboard } from './dashboa
 export type { Grant } from './dashboard/tokens.js';
 export { agentConfigPath, digestOfSource, writeConfigFile } from './desired/config-file.js';
 export type { FleetReply } from './desired/fleet-messages.js';
-export { componentsOfRevision, historyPath, type Revision, readHistory, readReleases } from './desired/history.js';
+export { componentsOfRevision, historyPath, type Revision, readHistory, readReleases, restartsIn } from './desired/history.js';
 export {
   type InstanceName,
   instanceNamesPath,

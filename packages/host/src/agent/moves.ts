@@ -2,7 +2,7 @@
 import { isLoopback, subjectsOf } from '@reknit/config';
 import type { MoveOptions } from '@reknit/fleet';
 import type { ComponentDriver } from '@reknit/programs';
-import { isChanging, pauseOf } from '@reknit/rollout';
+import { pauseOf } from '@reknit/rollout';
 import type { AgentConfig } from './agent-config.js';
 import type { Specification } from './desired/specification.js';
 
@@ -14,12 +14,17 @@ function neighboursIn({ gossip }: AgentConfig): readonly string[] {
   return hosts.filter(({ machine }) => machine === own?.machine).map(({ name }) => name);
 }
 
-export function moveOptionsOf(config: AgentConfig, specification: Specification, driver: () => ComponentDriver): MoveOptions {
+export function moveOptionsOf(
+  config: AgentConfig,
+  specification: Specification,
+  driver: () => ComponentDriver,
+  isChanging: () => boolean,
+): MoveOptions {
   const componentOf = (subject: string) =>
     specification.declaration.components.find((each) => subjectsOf(each).includes(subject));
   return {
     neighbours: () => neighboursIn(config),
-    isChanging: () => isChanging(specification.record.rollout),
+    isChanging,
     pauseMsOf: (subject) => {
       const component = componentOf(subject);
       return component === undefined ? 0 : pauseOf(component, component.ports[0]);

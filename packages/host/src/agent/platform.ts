@@ -12,6 +12,7 @@ import type { Driver, FencingWatchdog, StoreClient } from '@reknit/model';
 import type { Owners } from '@reknit/owners';
 import type { ComponentDriver, ProcessPlatform, ReplicationDrivers } from '@reknit/programs';
 import type { KillSwitchReader } from '@reknit/repair';
+import type { Restarts } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type { AgentTls } from './agent-tls.js';
 import type { BackupReport } from './backup/duty.js';
@@ -73,6 +74,7 @@ export interface ServiceSources {
   readonly dispatch: Dispatch;
   readonly events: EventLog;
   readonly specification: Specification;
+  readonly restarts: Restarts;
   readonly found: FoundComponents;
   readonly backup: () => BackupReport | undefined;
   /** Those that the driver uses. */

@@ -77,7 +77,7 @@ export const ACTIONS = {
       return { message: 'nobody is paged for this incident any more', incident: incident.id };
     },
   }),
-  /** A component is restarted instance by instance, as a rollout. */
+  /** A component is restarted instance by instance. */
   restart: action({
     input: v.object({ target: NAME }),
     async run({ target: name }, actor) {

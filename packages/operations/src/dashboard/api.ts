@@ -103,6 +103,8 @@ export interface Overview {
   /** The pauses and the latest rollout of this host. */
   readonly pauses: readonly Pause[];
   readonly rollout?: RolloutView | undefined;
+  /** The restarts that are under way, or have failed since the last deploy. */
+  readonly restarts?: readonly RolloutView[];
   /** What holds back repairs or pages here, such as the kill switch. */
   readonly warnings: readonly string[];
   readonly coded?: { readonly warnings: readonly Coded[] };

@@ -38,7 +38,7 @@ export class Overviews {
   }
 
   async read(): Promise<Overview> {
-    const { engine, specification } = this.#sources;
+    const { engine, specification, restarts } = this.#sources;
     const evidence = engine.evidence() ?? { now: Date.now(), hosts: [] };
     const conditions = deriveConditions(evidence);
     const problems = problemsAmong(conditions);
@@ -59,6 +59,7 @@ export class Overviews {
       open,
       pauses: status.pauses,
       rollout: rollout && { rollout, restraint, waitingFor, leftMs },
+      restarts: restarts.reports().map(({ sequence: _, revision: _inForce, ofFleet: _other, ...view }) => view),
       warnings: [...warnings.map(textOf), ...warningsAmong(conditions)],
       coded: { warnings: warnings.map(codeAndValues) },
     };

@@ -98,8 +98,8 @@ export function requireReplaceable(dataDir: string, agent: AgentProcess): void {
 }
 
 /** The next agent would not learn the exit code of a job, and would run it again. */
-export function requireQuiet(dataDir: string, { declaration, subjects }: AgentStatus): void {
-  if (isUnderWay(declaration.rollout))
+export function requireQuiet(dataDir: string, { declaration, restarts = [], subjects }: AgentStatus): void {
+  if ([declaration, ...restarts].some(({ rollout }) => isUnderWay(rollout)))
     throw new OperationError('nothing was changed, because a rollout is under way', 'wait for it; see  reknit status');
   const { components = [] } = readAgentConfig(dataDir) ?? {};
   const jobs = components.filter(({ policy }) => policy.oneShot === true);

@@ -15,7 +15,7 @@ const COMPLAINTS_MAX = 64;
 /** A host reports every second. In an older report the caller may have recovered. */
 const REPORT_FRESH_MS: Millis = 3000;
 
-type ComplaintsOptions = Pick<EngineOptions, 'health' | 'rollout'>;
+type ComplaintsOptions = Pick<EngineOptions, 'health' | 'rollout' | 'isRestarting'>;
 
 export class Complaints implements ComplaintSource {
   readonly #host: HostContext;
@@ -52,7 +52,8 @@ export class Complaints implements ComplaintSource {
     const complaint = received && this.#asOfNow(received);
     if (complaint === undefined || !this.takesTrial(subject, complaint.agoMs)) return undefined;
     // A rollout judges its instances itself, and would take a new incident for a failure of its release.
-    if (isUnderWay(this.#options.rollout?.()) && host.supervisors.get(subject)?.incident === undefined) return undefined;
+    const isJudged = isUnderWay(this.#options.rollout?.()) || this.#options.isRestarting?.(subject) === true;
+    if (isJudged && host.supervisors.get(subject)?.incident === undefined) return undefined;
     return badAmong(host.signals(subject)).length === 0 ? complaint : undefined;
   }
 

@@ -186,7 +186,7 @@ export class HostContext {
     this.stamp = steadyStamp(clock);
     this.supersededDigests = options.supersededDigests;
     this.releaseOf = options.releaseOf;
-    this.jobs = new JobRuns(this, options.versionOfJob);
+    this.jobs = new JobRuns(this, options.versionOfJob, options.onJobStart);
     this.stopGuard = new StopGuard(this, options.stopGuard);
     this.restraints = new Restraints(journal, this);
     this.killSwitch = options.killSwitch === undefined ? undefined : new KillSwitch(options.killSwitch);

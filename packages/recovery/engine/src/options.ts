@@ -1,7 +1,7 @@
 import type { MoveOptions, StopGuardOptions, UpstreamsOptions } from '@reknit/fleet';
 import type { PageChannel } from '@reknit/health';
 import type { DeployedRelease, Driver, FencingWatchdog, Journal, StoreClient } from '@reknit/model';
-import type { KillSwitchReader } from '@reknit/repair';
+import type { Asker, KillSwitchReader } from '@reknit/repair';
 import type { Rollout, VersionOfJob } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type { EngineEvent } from './events.js';
@@ -39,8 +39,12 @@ export interface EngineOptions {
   readonly supersededDigests?: () => readonly string[];
   /** The latest rollout, whose changes the diagnosis suspects. */
   readonly rollout?: () => Rollout | undefined;
+  /** Whether a rolling restart has yet to finish with this instance's component. */
+  readonly isRestarting?: (subject: string) => boolean;
   /** Without this the engine cannot tell the versions of a job apart, and runs whichever is declared. */
   readonly versionOfJob?: VersionOfJob;
+  /** A job is about to start. */
+  readonly onJobStart?: (subject: string, asker: Asker) => void;
   /** Names the release of a subject's last start, or of its next, in its incidents. */
   readonly releaseOf?: (subject: string, start: 'last' | 'next') => DeployedRelease | undefined;
   /** With this, `host` and `health`, instances also move for a drain, a rebalance and a stop of the host. */

@@ -123,6 +123,8 @@ export interface Policy {
   readonly oneShot?: true;
   /** The engine repeats no version of this job that has finished, on whichever host. */
   readonly oncePerFleet?: true;
+  /** No component of any host depends on this job. Only a fleet has this mark. */
+  readonly hasNoDependants?: true;
   /** The hooks for which the driver has a command. */
   readonly hooks?: readonly Hook[];
   /** It is one instance of a database with a primary and replicas. */

@@ -14,6 +14,7 @@ import {
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { detectedIncident } from '../../engine/test/support/incidents.js';
+import { emptyMemory, remember } from '../src/state/journal/entries.js';
 
 const boot = (bootId: string): Boot => ({ process: { pid: 7, startTime: 70 }, bootId, incarnation: 'i' });
 const opened = (): Incident => detectedIncident(incidentId('n1', 'b0', 5), 5, 10);
@@ -134,4 +135,17 @@ describe('an incident', () => {
     ];
     expect(new Set(ids).size).toBe(4);
   });
+});
+
+it('the journal forgets orders that went as planned before it forgets a failure', () => {
+  const memory = emptyMemory();
+  const phase: Phase = { kind: 'resolved', at: 20, by: 'engine', boot: boot('b') };
+  const failure = { ...opened(), phase };
+  const orders = Array.from({ length: 200 }, (_, at) => ({
+    ...failure,
+    id: `run-${at}`,
+    request: { action: 'restart', by: 'cron' } as const,
+  }));
+  for (const incident of [failure, ...orders]) remember(memory, { kind: 'incident', incident });
+  expect([...memory.incidents.keys()]).toEqual([failure.id, ...orders.slice(-99).map(({ id }) => id)]);
 });

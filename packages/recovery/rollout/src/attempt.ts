@@ -6,6 +6,7 @@ import type { Incident, Policy } from '@reknit/model';
 import type { InstanceDrift } from './components.js';
 import type { Answered, Command, Exit, RolloutView } from './contract.js';
 import { acceptsLoss, needsSwitchover, whyNotStopped } from './database-stop.js';
+import { describeEnd, whyRunFailed } from './exits.js';
 import { describeWait, HELD_FOR_MS, reconcile, type StepView, timeLeft } from './reconcile.js';
 import { isRemoval, processName, type Step } from './record.js';
 import { sparesSpentJob } from './releases.js';
@@ -14,7 +15,7 @@ import { type Held, StepGuard } from './step-guard.js';
 import { Traffic, type TrafficContext } from './traffic.js';
 import { databaseView, WriteProof, writeWithinMs } from './write-proof.js';
 
-const LOOK_EVERY_MS = { instance: 50, restraint: 500 };
+const LOOK_EVERY_MS = { instance: 50, restraint: 500, longRun: 1000 };
 const PROBE_PAUSE_MS = { first: 250, max: 1000 };
 /** The engine's own limits for a start, a stop and a verification end a step first. This is for whatever they do not cover. */
 const STEP_LIMIT_MS = { service: 10 * 60_000, job: 60 * 60_000 };
@@ -83,11 +84,21 @@ export class Attempt {
     this.#oldEscalation = this.#statusIn(view)?.escalated;
   }
 
+  get isDrained(): boolean {
+    return this.#traffic.isDrained;
+  }
+
   look(view: RolloutView): Next {
     const { subject } = this.#step;
     const { by } = this.#context.rollout;
     this.#seen = this.#statusIn(view);
     if (this.#seen === undefined) return { finished: { ...this.#step, outcome: 'done' } };
+    // An order starts one run, also if its agent dies, and the outcome of that run is its own.
+    const run = view.beside?.runOf?.(this.#context.rollout, subject);
+    if (run?.outcome === 'succeeded') return this.#finish(view, 'done', undefined);
+    const failure = run && whyRunFailed(run, this.#seen);
+    if (failure !== undefined) this.#fail(view, failure);
+    if (run !== undefined) this.#order ??= {};
     const facts = this.#stepView(view, this.#seen);
     const decision = reconcile(this.#step, facts);
     this.waitingFor = describeWait(this.#step, facts);
@@ -97,7 +108,8 @@ export class Attempt {
       case 'wait': {
         const { restraint } = decision;
         const cause = restraint === undefined ? 'instance' : 'restraint';
-        return { command: { kind: 'wait', for: cause, forMs: LOOK_EVERY_MS[cause] }, restraint };
+        const pace = run !== undefined && facts.ageMs > LOOK_EVERY_MS.longRun ? 'longRun' : cause;
+        return { command: { kind: 'wait', for: cause, forMs: LOOK_EVERY_MS[pace] }, restraint };
       }
       case 'remove':
         return this.#prepareStop(view, this.#seen) ?? this.#guarded(view, { kind: 'remove', subject, by });
@@ -180,11 +192,7 @@ export class Attempt {
     if (replication !== undefined && own?.state === 'stopping' && own.incident === undefined && exit.exit?.signal !== 'SIGKILL')
       return;
     if ((oneShot || restart !== 'always') && (exit.exit === undefined || exit.exit.code === 0)) return;
-    const { code, signal } = exit.exit ?? {};
-    this.#fail(
-      view,
-      code !== undefined ? `it exited with code ${code}` : signal === undefined ? 'it exited' : `it was ended by ${signal}`,
-    );
+    this.#fail(view, describeEnd(exit.exit));
   }
 
   /** Returns what has to happen before the instance may be stopped, or undefined once nothing is left. */

@@ -48,6 +48,7 @@ export class ClosingAttempt implements StepAttempt {
   waitingFor: string | undefined;
   leftMs: Millis | undefined;
   readonly isPausing: undefined = undefined;
+  readonly isDrained: boolean = false;
   readonly #aim: RunAim;
   readonly #record: () => RolloutRecord;
   #goal: Goal;

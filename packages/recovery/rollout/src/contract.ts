@@ -2,7 +2,7 @@
 import type { Millis } from '@reknit/base';
 import type { Cover, PlannedStop } from '@reknit/fleet';
 import type { EngineStatus } from '@reknit/health';
-import type { Incident, ProcessEnd, StopOutcome } from '@reknit/model';
+import type { Incident, ProcessEnd, Run, StopOutcome } from '@reknit/model';
 import type { ComponentRules, Declaration, InstanceFacts, RolloutSettings } from './components.js';
 import type { Change, FleetRecord, Rollout, RolloutRecord, Stamp, Step } from './record.js';
 
@@ -21,6 +21,8 @@ export interface ApplyRequest<Declared extends Declaration = Declaration> {
 
 export interface RestartRequest extends Pick<ApplyRequest, 'by' | 'confirm'> {
   readonly component: string;
+  /** It is to be no revision. The answer has no rollout if it has to be one, because it would deploy edited files. */
+  readonly isOrder?: boolean | undefined;
 }
 
 export interface ApplyAnswer {
@@ -72,6 +74,10 @@ export type Input =
   | ({ readonly kind: 'restart' } & RestartRequest)
   /** Ends the rollout that is under way, and restores the previous declaration if there is one. */
   | { readonly kind: 'cancel'; readonly by: string }
+  /** The record of the deploys has changed. Only the machine of a component's restarts gets this. */
+  | { readonly kind: 'deploy' }
+  /** Another machine of this host has undrained the instance. */
+  | { readonly kind: 'undrained'; readonly subject: string }
   | { readonly kind: 'exit'; readonly subject: string; readonly exit: Exit }
   /** A process that was asked to stop has outlasted its grace. */
   | { readonly kind: 'killed'; readonly subject: string }
@@ -83,6 +89,20 @@ export type Input =
   /** The agent ends; the next one goes on. */
   | { readonly kind: 'end' };
 
+/** What the other machines are doing: the restarts as the deploys see them, or the deploys as a component's restarts see them. */
+export interface Beside {
+  /** Their current steps. */
+  readonly steps: readonly Step[];
+  /** The instances that they have left drained. */
+  readonly drained: readonly string[];
+  /** The declaration in force. Only the machine of restarts gets this and the following. */
+  readonly declaration?: Declaration;
+  /** The deploy under way, if it has steps for the component. */
+  readonly deploy?: Rollout | undefined;
+  /** Returns the run of a job that this order has started. */
+  runOf?(order: Rollout, subject: string): Run | undefined;
+}
+
 /** The world at the moment of one input. */
 export interface RolloutView {
   readonly now: Millis;
@@ -93,6 +113,7 @@ export interface RolloutView {
   readonly isInFleet?: boolean | undefined;
   status(): EngineStatus;
   instances(): InstanceFacts;
+  readonly beside?: Beside | undefined;
   /** Only the controller's view has this. Its status and its instances are those of all hosts. */
   readonly fleet?: {
     /** What changes as each host sees it. */

@@ -13,6 +13,7 @@ import type { ComponentRules, Declaration, RolloutDriver } from './components.js
 import type {
   ApplyAnswer,
   ApplyRequest,
+  Beside,
   Command,
   Effect,
   Exit,
@@ -20,11 +21,12 @@ import type {
   Input,
   Progress,
   Response,
+  RestartRequest,
   Results,
 } from './contract.js';
 import { standInsFor } from './last-serving.js';
 import { type MachineStanding, RolloutMachine } from './machine.js';
-import { isRemoval, isUnderWay, type RolloutRecord } from './record.js';
+import { isRemoval, isUnderWay, newlyUndrained, type RolloutRecord } from './record.js';
 
 interface Order {
   readonly by: string;
@@ -58,7 +60,21 @@ export interface RolloutJournal {
   publish(record: RolloutRecord, progress: Progress): void;
 }
 
+/** Ties a machine to the other machines of its host. */
+export interface Neighbours {
+  /** The time at which each instance came back from its last step, whichever machine took that. */
+  readonly backAt: Map<string, Millis>;
+  beside(): Beside;
+  /** Returns one that must finish its command before this machine takes a new record. */
+  busy?(): RolloutExecutor | undefined;
+  onInput?(input: Input): void;
+  onPublished?(): void;
+  /** A step has brought this instance back into its proxy, or has removed it. */
+  onUndrained(subject: string): void;
+}
+
 export interface RolloutOptions {
+  readonly neighbours?: Neighbours;
   readonly runtime: Pick<Runtime, 'clock' | 'log'>;
   readonly engine: RolloutEngine;
   readonly journal: RolloutJournal;
@@ -96,16 +112,24 @@ export class RolloutExecutor {
 
   constructor(options: RolloutOptions) {
     this.#options = options;
-    this.#machine = new RolloutMachine(options.journal.record);
+    this.#machine = new RolloutMachine(options.journal.record, options.neighbours?.backAt);
+  }
+
+  get isChanging(): boolean {
+    return this.#machine.isChanging;
+  }
+
+  get beside(): Beside | undefined {
+    return this.#options.neighbours?.beside();
   }
 
   /** Call it once the engine has started. */
   resume(): void {
-    this.#send({ kind: 'resume' });
+    this.send({ kind: 'resume' });
   }
 
   leftDrained(subject: string): boolean {
-    return this.#machine.leftDrained(subject);
+    return this.#machine.leftDrained(subject) || this.beside?.drained.includes(subject) === true;
   }
 
   /** Answers as soon as the declaration is durable. Rejects with RequestRefused, and then nothing has changed. */
@@ -117,8 +141,8 @@ export class RolloutExecutor {
   }
 
   /** Begins a rolling restart, and answers like `apply`. */
-  restart(component: string, by: string, confirm?: readonly string[]): Promise<ApplyAnswer> {
-    return this.#request({ kind: 'restart', component, by, confirm });
+  restart(request: RestartRequest): Promise<ApplyAnswer> {
+    return this.#request({ ...request, kind: 'restart' });
   }
 
   /** Rejects with RequestRefused while a rollout is under way, or if the record cannot be written. */
@@ -133,8 +157,8 @@ export class RolloutExecutor {
 
   /** Takes an order of the fleet's controller. */
   async obey(order: FleetInput): Promise<void> {
-    while (this.#machine.isChanging) await this.settled();
-    this.#send(order);
+    while (this.#busy !== undefined) await this.#busy.settled();
+    this.send(order);
   }
 
   /** Resolves once no command is changing anything. */
@@ -186,9 +210,13 @@ export class RolloutExecutor {
     return this.#machine.standing(this.#options.runtime.clock.now());
   }
 
+  get #busy(): RolloutExecutor | undefined {
+    return this.isChanging ? this : this.#options.neighbours?.busy?.();
+  }
+
   async #request(input: Input): Promise<ApplyAnswer> {
-    while (this.#machine.isChanging) await this.settled();
-    this.#send(input);
+    while (this.#busy !== undefined) await this.#busy.settled();
+    this.send(input);
     const response = this.#response;
     this.#response = undefined;
     assert(response !== undefined, 'a request is answered at once');
@@ -197,36 +225,38 @@ export class RolloutExecutor {
   }
 
   noteExit(subject: string, exit: Exit): void {
-    this.#send({ kind: 'exit', subject, exit });
+    this.send({ kind: 'exit', subject, exit });
   }
 
   noteKill(subject: string): void {
-    this.#send({ kind: 'killed', subject });
+    this.send({ kind: 'killed', subject });
   }
 
   interrupt(): void {
-    this.#send({ kind: 'interrupt' });
+    this.send({ kind: 'interrupt' });
   }
 
   end(): void {
-    this.#send({ kind: 'end' });
+    this.send({ kind: 'end' });
   }
 
-  #send(input: Input): void {
-    const { runtime, engine, rules, soakMs, isInFleet, driver, onStep, onEffect } = this.#options;
+  send(input: Input): void {
+    const { runtime, engine, rules, soakMs, isInFleet, driver, onStep, onEffect, neighbours } = this.#options;
     let known: EngineStatus | undefined;
     const status = (): EngineStatus => (known ??= engine.status());
-    const effects = this.#machine.step(input, { now: runtime.clock.now(), soakMs, rules, isInFleet, status, instances: driver });
+    const view = { now: runtime.clock.now(), soakMs, rules, isInFleet, status, instances: driver, beside: this.beside };
+    const effects = this.#machine.step(input, view);
     onStep?.(input, effects);
     for (const effect of effects) {
       this.#carryOut(effect);
       onEffect?.(effect);
     }
+    neighbours?.onInput?.(input);
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   #carryOut(effect: Effect): void {
-    const { runtime, journal } = this.#options;
+    const { runtime, journal, neighbours } = this.#options;
     switch (effect.kind) {
       case 'journal': {
         const cause = this.#write(effect.record)?.failure;
@@ -237,9 +267,13 @@ export class RolloutExecutor {
           );
         return;
       }
-      case 'publish':
-        this.#noteVerified(journal.record, effect.record);
-        return journal.publish(effect.record, effect.progress);
+      case 'publish': {
+        const before = journal.record;
+        this.#noteVerified(before, effect.record);
+        journal.publish(effect.record, effect.progress);
+        for (const subject of newlyUndrained(before.rollout, effect.record.rollout)) neighbours?.onUndrained(subject);
+        return neighbours?.onPublished?.();
+      }
       case 'log':
         return runtime.log.log(effect.level, effect.text, effect.subject === undefined ? undefined : { subject: effect.subject });
       case 'respond':
@@ -248,10 +282,10 @@ export class RolloutExecutor {
       case 'command': {
         const { id, command } = effect;
         // No other request may come between the check of a request and its record.
-        if (command.kind === 'commit') return this.#send({ kind: 'answer', id, result: this.#write(command.record) });
+        if (command.kind === 'commit') return this.send({ kind: 'answer', id, result: this.#write(command.record) });
         return void this.#run(command)
-          .then((result) => this.#send({ kind: 'answer', id, result }))
-          .catch((error) => this.#send({ kind: 'error', message: messageOf(error) }));
+          .then((result) => this.send({ kind: 'answer', id, result }))
+          .catch((error) => this.send({ kind: 'error', message: messageOf(error) }));
       }
       default:
         return unreachable(effect);

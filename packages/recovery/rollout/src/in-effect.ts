@@ -1,10 +1,24 @@
 // Computes the components that the driver is told while a rollout is under way. The engine starts whatever the driver knows, so
 // the dependants of a job keep their previous declaration until the job's step has an outcome.
 import type { Component, ComponentRules, Declaration } from './components.js';
+import { isPlainJob } from './jobs/migrations.js';
 import { awaitedSteps, type RolloutRecord } from './record.js';
 import { pinnedComponent } from './releases.js';
 
+/** A plain or scheduled job starts in its release, and not in whatever its link points to by then. */
 export function componentsInEffect<Declared extends Declaration>(
+  rules: ComponentRules,
+  record: RolloutRecord<Declared>,
+): readonly Declared['components'][number][] {
+  const components = withHeldDependants(rules, record);
+  const followsLink = (each: Component): boolean =>
+    each.release !== undefined && (each.schedule !== undefined || isPlainJob(each, record.declaration.components));
+  return components.some(followsLink)
+    ? components.map((each) => (followsLink(each) ? pinnedComponent(each, undefined) : each))
+    : components;
+}
+
+function withHeldDependants<Declared extends Declaration>(
   rules: ComponentRules,
   { declaration: { components }, previous, rollout, fleet }: RolloutRecord<Declared>,
 ): readonly Declared['components'][number][] {

@@ -19,7 +19,8 @@ export function nextLateUndrain(view: RolloutView, { declaration, previous, roll
     const owner = components.find((each) => each.rollout?.undrain !== undefined && view.rules.subjectsOf(each).includes(subject));
     const own = status.subjects.find((each) => each.subject === subject);
     if (owner?.rollout === undefined || own === undefined) return [];
-    const serves = isWell(own) && restraintOn(status, [subject]) === undefined;
+    const isLeftAlone = view.beside?.steps.some((step) => step.subject === subject) !== true;
+    const serves = isLeftAlone && isWell(own) && restraintOn(status, [subject]) === undefined;
     return [{ subject, settings: owner.rollout, serves }];
   });
   const ready = drained.find(({ serves }) => serves);

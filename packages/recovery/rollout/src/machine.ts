@@ -13,6 +13,8 @@
 //
 // In a fleet the work is split. The controller's machine sees all hosts: it plans, records the outcomes and chooses the way back, but
 // attempts nothing. The machine of each host follows that record, and attempts a step when it is told to.
+//
+// A host has one machine for its deploys, and one for the restarts of each component: see restarts/restarts.ts.
 import { type Millis, unreachable } from '@reknit/base';
 import { Attempt, type Next, type StepAttempt } from './attempt.js';
 import { ClosingAttempt, planClosingSteps } from './closing-steps.js';
@@ -44,12 +46,14 @@ import {
   isUnderWay,
   leavesInForce,
   NO_STAMP,
+  nameOfRollout,
   type Rollout,
   type RolloutRecord,
   revised,
   type Step,
   verifiedOf,
   withOutcome,
+  withUndrained,
 } from './record.js';
 import { pinned } from './releases.js';
 
@@ -77,7 +81,7 @@ const positionIn = ({ rollout }: RolloutRecord): string =>
   ]);
 
 export class RolloutMachine {
-  readonly #backAt: Map<string, Millis> = new Map();
+  readonly #backAt: Map<string, Millis>;
   readonly #readyAt: Map<string, Millis> = new Map();
   #record: RolloutRecord;
   #attempt: StepAttempt | undefined;
@@ -96,7 +100,8 @@ export class RolloutMachine {
   /** Whether the present attempt has had to kill its instance. */
   #hasKilled = false;
 
-  constructor(record: RolloutRecord) {
+  constructor(record: RolloutRecord, backAt: Map<string, Millis> = new Map()) {
+    this.#backAt = backAt;
     this.#record = record;
   }
 
@@ -110,6 +115,11 @@ export class RolloutMachine {
   }
 
   step(input: Input, view: RolloutView): readonly Effect[] {
+    if (view.beside?.declaration !== undefined) this.#record = { ...this.#record, declaration: view.beside.declaration };
+    return this.#route(input, view);
+  }
+
+  #route(input: Input, view: RolloutView): readonly Effect[] {
     const { rollout } = this.#record;
     const active = isUnderWay(rollout) ? rollout : undefined;
     switch (input.kind) {
@@ -129,6 +139,9 @@ export class RolloutMachine {
         return this.#hasEnded ? [] : this.#obey(view, input);
       case 'finished':
         return this.#finishStep(view, input.step);
+      case 'deploy':
+      case 'undrained':
+        return this.#heedNeighbour(view, input);
       case 'exit':
         this.#attempt?.exited(view, input.subject, input.exit);
         return [];
@@ -156,6 +169,12 @@ export class RolloutMachine {
       default:
         return unreachable(input);
     }
+  }
+
+  #heedNeighbour(view: RolloutView, input: Extract<Input, { readonly kind: 'deploy' | 'undrained' }>): readonly Effect[] {
+    if (input.kind === 'deploy') return (this.#attempt && this.#giveWay(view)) ?? [];
+    const isMarked = !isUnderWay(this.#record.rollout) && this.leftDrained(input.subject);
+    return isMarked ? this.#journal(withUndrained(this.#rollout, input.subject)) : [];
   }
 
   /** An order that is late, repeated, or from an earlier controller has no effect. */
@@ -202,7 +221,7 @@ export class RolloutMachine {
 
   #restart(view: RolloutView, request: RestartRequest): readonly Effect[] {
     const answer = admitRestart(view, this.#standing, request);
-    if ('refusal' in answer) return [{ kind: 'respond', response: answer }];
+    if ('refusal' in answer || answer.rollout === undefined) return [{ kind: 'respond', response: answer }];
     return [
       this.#send({ kind: 'commit', record: { ...this.#record, revision: answer.revision, rollout: answer.rollout }, answer }),
     ];
@@ -277,6 +296,7 @@ export class RolloutMachine {
     const { declaration, revision } = this.#record;
     const rollout = this.#rollout;
     if (view.fleet !== undefined) return currentStep(rollout) === undefined ? this.#attemptStep(view) : [];
+    if (rollout.restartOf !== undefined) return this.#takeTurn(view);
     const components = componentsInEffect(view.rules, this.#record);
     const declared = JSON.stringify([revision, components]);
     const isNew = this.#declared !== declared;
@@ -300,11 +320,20 @@ export class RolloutMachine {
     const end = rollout.phase === 'restoring' ? 'restored' : rollout.cancelledBy === undefined ? 'applied' : 'failed';
     if (step !== undefined) {
       this.#attempt = this.#attemptAt(view, step);
-      return this.#follow(view, this.#attempt.look(view));
+      return this.#giveWay(view) ?? this.#follow(view, this.#attempt.look(view));
     }
     const closing = planClosingSteps(view, this.#record);
     if (closing.length === 0) return [...this.#finish(rollout, end), ...this.#undrainLate(view)];
     return [...this.#journal({ ...rollout, steps: [...(rollout.steps ?? []), ...closing] }), ...this.#startStep(view)];
+  }
+
+  /** A restart ends when a deploy takes its component over. A job's run goes on, because the deploy waits for it. */
+  #giveWay(view: RolloutView): readonly Effect[] | undefined {
+    const { deploy, runOf } = view.beside ?? {};
+    const step = currentStep(this.#rollout)!;
+    if (deploy === undefined || runOf?.(this.#rollout, step.subject) !== undefined) return undefined;
+    const detail = `${nameOfRollout(deploy)} has taken its place`;
+    return this.#endAttempt(view, { ...step, outcome: 'failed', detail, ...(this.#attempt?.isDrained && { isDrained: true }) });
   }
 
   #attemptAt(view: RolloutView, step: Step): StepAttempt {
@@ -360,7 +389,7 @@ export class RolloutMachine {
   #finishStep(view: RolloutView, step: Step): readonly Effect[] {
     const { action, subject, outcome, detail } = step;
     const rollout = withOutcome(this.#rollout, step);
-    const text = `revision ${rollout.revision}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
+    const text = `${nameOfRollout(rollout)}: ${action} of ${subject} ${outcome}${detail === undefined ? '' : `: ${detail}`}`;
     const log: Effect = { kind: 'log', level: outcome === 'failed' ? 'warn' : 'info', text, subject };
     this.#dropAttempt();
     const goesOn = outcome !== 'failed' || (rollout.cancelledBy === undefined && leavesInForce(this.#rollout));
@@ -394,16 +423,8 @@ export class RolloutMachine {
         this.#send({ kind: 'wait', for: 'instance', forMs: undrainPause(this.#failedUndrains++) }),
       ];
     this.#failedUndrains = 0;
-    const cleared = ({ isDrained: _, ...step }: Step): Step => step;
-    const steps = (this.#rollout.steps ?? []).map((step) => (step.subject === subject ? cleared(step) : step));
-    const { drained = [], ...rollout } = this.#rollout;
-    const others = drained.filter((each) => each !== subject);
     const log: Effect = { kind: 'log', level: 'info', subject, text: `${subject} serves again, and is undrained` };
-    return [
-      log,
-      ...this.#journal({ ...rollout, steps, ...(others.length > 0 && { drained: others }) }),
-      ...this.#undrainLate(view),
-    ];
+    return [log, ...this.#journal(withUndrained(this.#rollout, subject)), ...this.#undrainLate(view)];
   }
 
   #giveUp(rollout: Rollout, message: string): readonly Effect[] {
@@ -411,14 +432,14 @@ export class RolloutMachine {
     if (rollout.isOfFleet === true) return this.#report({ ...step, outcome: 'failed', detail: message });
     this.#dropAttempt();
     return [
-      { kind: 'log', level: 'error', text: `revision ${rollout.revision} cannot continue: ${message}` },
+      { kind: 'log', level: 'error', text: `${nameOfRollout(rollout)} cannot continue: ${message}` },
       ...this.#finish(withOutcome(rollout, { ...step, outcome: 'failed', detail: message }), 'failed'),
     ];
   }
 
   #finish(rollout: Rollout, phase: 'applied' | 'restored' | 'failed'): readonly Effect[] {
     return [
-      { kind: 'log', level: phase === 'applied' ? 'info' : 'warn', text: `revision ${rollout.revision} has ended as ${phase}` },
+      { kind: 'log', level: phase === 'applied' ? 'info' : 'warn', text: `${nameOfRollout(rollout)} has ended as ${phase}` },
       ...this.#journal({ ...rollout, phase }),
     ];
   }

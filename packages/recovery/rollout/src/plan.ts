@@ -1,16 +1,19 @@
 // Plans the way to a declaration and the way back, and decides whether a request to apply one is accepted.
 import { isWell, type SubjectStatus } from '@reknit/health';
+import { componentOf } from '@reknit/model';
 import type { Component, Declaration, InstanceDrift } from './components.js';
 import type { ApplyAnswer, ApplyRequest, Response, RestartRequest, RolloutView } from './contract.js';
 import { findDatabaseConflict, whyErased, whyKeptCopyBlocks } from './database-changes.js';
 import { whyPlanLoses, withConfirmedLosses } from './database-stop.js';
 import { difference, isSame } from './difference.js';
+import { isPlainJob } from './jobs/migrations.js';
 import { findPortConflict, planSteps } from './plan-steps.js';
 import {
   type Change,
   currentStep,
   inheritedFrom,
   isUnderWay,
+  nameOfRollout,
   openSteps,
   processToReplace,
   type Rollout,
@@ -33,7 +36,7 @@ interface Remains {
   readonly leftOver?: readonly Step[] | undefined;
   /** They get no requests, so they count as instances that do not serve. */
   readonly drained?: readonly string[] | undefined;
-  /** A rollback leaves a job as an undone deploy has left it. */
+  /** A rollback runs no plain job, and leaves a migration as an undone deploy has left it. */
   readonly sparesJobs?: boolean;
 }
 
@@ -53,6 +56,7 @@ export function plan(
   const isSpared = (subject: string): boolean => sparesJobs && subjects.some((each) => each.spentJob && each.subject === subject);
   // The last run of such a job differs from its declaration until the next release.
   const isPassed = ({ subject, component }: InstanceDrift): boolean => {
+    if (sparesJobs && after.components.some((each) => each.name === component && isPlainJob(each, after.components))) return true;
     if (!isSpared(subject) && !subjects.some((each) => each.isPassedJob && each.subject === subject)) return false;
     const [old, next] = [before, after].map(({ components }) => components.find(({ name }) => name === component));
     return old !== undefined && next !== undefined && view.rules.changedFields(old, next).every(({ cost }) => cost === 'refresh');
@@ -161,8 +165,8 @@ export interface Standing {
 
 const BEING_STOPPED = 'everything is being stopped; start it again with  reknit up -f FILE';
 
-export const stillUnderWay = ({ revision, by }: Rollout): Response => ({
-  refusal: `revision ${revision} by ${by} is still under way; try again when  reknit status  no longer shows it`,
+export const stillUnderWay = (rollout: Rollout): Response => ({
+  refusal: `${nameOfRollout(rollout)} by ${rollout.by} is still under way; try again when  reknit status  no longer shows it`,
 });
 
 /** The request starts a rollout, in place of one that is under way, if the answer names a later revision than the record. */
@@ -173,10 +177,11 @@ export function admit(
 ): Response {
   const { revision, rollout: latest } = record;
   const active = isUnderWay(latest) ? latest : undefined;
-  const leftOver = openSteps(active);
   const inherited = inheritedFrom(latest, declaration.components, view.rules);
-  const remains = { leftOver, ...inherited, sparesJobs: isRollback({ code }) };
-  const { changes, drift, ...unconfirmed } = plan(view, record.declaration, declaration, scope, remains);
+  const remains = { drained: drainedIn(view, inherited), sparesJobs: isRollback({ code }) };
+  const planAfter = (open: readonly Step[]): Plan =>
+    plan(view, record.declaration, declaration, scope, { ...remains, leftOver: open });
+  const { changes, drift, leftOver, ...unconfirmed } = planBesideRestarts(view, openSteps(active), planAfter);
   const steps = withConfirmedLosses(unconfirmed.steps, confirm);
   const isNew = (): boolean => !isSame(view.rules, record.declaration, declaration) || hasNewerFiles(view, active!, drift);
   const ofActive = active && unlessReplaced(view, active, { isNew: isNew(), canReplace: scope !== 'instances' && !isBusy });
@@ -224,6 +229,23 @@ function whyNotNow(
   return isOvertaken ? 'another change came first; run the command again' : undefined;
 }
 
+const drainedIn = ({ beside }: RolloutView, { drained = [] }: Pick<Rollout, 'drained'>): readonly string[] => [
+  ...drained,
+  ...(beside?.drained ?? []),
+];
+
+/** A plan ends the restarts of the components for which it has steps. Their instances are verified before the next one stops. */
+function planBesideRestarts(
+  { beside }: RolloutView,
+  open: readonly Step[],
+  planAfter: (leftOver: readonly Step[]) => Plan,
+): Plan & { readonly leftOver: readonly Step[] } {
+  const alone = planAfter(open);
+  const isEnded = (step: Step): boolean => alone.steps.some(({ subject }) => componentOf(subject) === componentOf(step.subject));
+  const leftOver = [...open, ...(beside?.steps ?? []).filter(isEnded)];
+  return { ...(leftOver.length === open.length ? alone : planAfter(leftOver)), leftOver };
+}
+
 /** Returns undefined if the request may replace the rollout that is under way. */
 function unlessReplaced(
   view: RolloutView,
@@ -244,9 +266,10 @@ function unlessReplaced(
 
 /** Plans a restart of each instance of a component. The declaration stays, so there is nothing to restore. */
 export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, request: RestartRequest): Response {
-  const { component: name, by, confirm } = request;
+  const { component: name, by, confirm, isOrder = false } = request;
   if (hasEnded) return { refusal: BEING_STOPPED };
-  if (record.rollout !== undefined && isUnderWay(record.rollout)) return stillUnderWay(record.rollout);
+  const other = isUnderWay(record.rollout) ? record.rollout : view.beside?.deploy;
+  if (other !== undefined) return stillUnderWay(other);
   const component = record.declaration.components.find((each) => each.name === name);
   if (component === undefined) return { refusal: `there is no component "${name}"` };
   const subjects = view.rules.subjectsOf(component);
@@ -256,19 +279,21 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
   const turnOf = (each: SubjectStatus): number => {
     if (each.restartsInPlace === true) return 1;
     if (each.isPrimary === true) return 3;
-    return isWell(each) && inherited.drained?.includes(each.subject) !== true ? 2 : 0;
+    return isWell(each) && !drainedIn(view, inherited).includes(each.subject) ? 2 : 0;
   };
   const restarts = view
     .status()
     .subjects.filter(({ subject }) => subjects.includes(subject))
     .toSorted((a, b) => turnOf(a) - turnOf(b))
     .map((each): Step => ({ action: 'restart', subject: each.subject, replaces: processToReplace(each) }));
-  // The new processes read the files that were edited meanwhile, which a later rollback must know.
+  // The new processes read the files that were edited meanwhile. That is a deploy, which a later rollback must know.
   const edited = view
     .instances()
     .drift(record.declaration.components)
     .flatMap((each) => (each.component === name ? [...each.outdatedEnvFiles, ...each.outdatedFiles] : []));
   const changes: readonly Change[] = [{ kind: 'restarted', component: name, subjects, causes: [...new Set(edited)] }];
+  if (isOrder && edited.length > 0 && component.policy.oneShot !== true)
+    return { changes, newPorts: [], revision: record.revision };
   const confirmed = withConfirmedLosses(restarts, confirm);
   const ofDatabase = whyKeptCopyBlocks(changes, view.status().subjects) ?? whyPlanLoses(confirmed, view.status().subjects, []);
   if (ofDatabase !== undefined) return { refusal: ofDatabase };
@@ -281,7 +306,16 @@ export function admitRestart(view: RolloutView, { record, hasEnded }: Standing, 
     changes,
     newPorts: [],
     revision,
-    rollout: { revision, by, phase: 'applying', onFailure: 'stop', changes, steps, ...inherited },
+    rollout: {
+      revision,
+      by,
+      phase: 'applying',
+      onFailure: 'stop',
+      changes,
+      steps,
+      ...inherited,
+      ...(isOrder && { restartOf: name }),
+    },
   };
 }
 

@@ -107,8 +107,10 @@ export type RolloutPhase =
   | 'interrupted';
 
 export interface Rollout {
-  /** The revision that it applies. */
+  /** The revision that it applies, or else its number among the restarts of its component. */
   readonly revision: number;
+  /** It is an order to restart this component, and no revision. */
+  readonly restartOf?: string;
   readonly by: string;
   /** `revision.rollback` marks a rollback. */
   readonly code?: string | undefined;
@@ -128,6 +130,9 @@ export interface Rollout {
   /** The steps in order. They are absent if `reknit up` has asked for the rollout and the agent has not planned it yet. */
   readonly steps?: readonly Step[];
 }
+
+export const nameOfRollout = ({ revision, restartOf }: Pick<Rollout, 'revision' | 'restartOf'>): string =>
+  restartOf === undefined ? `revision ${revision}` : `the restart of ${restartOf}`;
 
 export const isUnderWay = (rollout: Rollout | undefined): boolean =>
   rollout?.phase === 'applying' || rollout?.phase === 'restoring';
@@ -180,12 +185,22 @@ export const processToReplace = ({
 /** Returns the instances that this rollout, or an earlier one, has left out of their proxy. */
 export function drainedSubjects({ drained = [], steps = [] }: Rollout): readonly string[] {
   const subjects = new Set(drained);
-  for (const { action, subject, outcome, isDrained } of steps) {
-    if (isDrained === true) subjects.add(subject);
-    // A finished start has run the undrain command, and a removed instance needs none.
-    else if (outcome === 'done' && action !== 'probe' && action !== 'reload') subjects.delete(subject);
+  for (const step of steps) {
+    if (step.isDrained === true) subjects.add(step.subject);
+    else if (hasUndrained(step)) subjects.delete(step.subject);
   }
   return [...subjects];
+}
+
+/** A finished start has run the undrain command, and a removed instance needs none. */
+const hasUndrained = ({ action, outcome, isDrained }: Step): boolean =>
+  outcome === 'done' && isDrained !== true && action !== 'probe' && action !== 'reload';
+
+/** Returns the instances whose steps have undrained them between two records of a rollout. */
+export function newlyUndrained(before: Rollout | undefined, after: Rollout | undefined): readonly string[] {
+  if (before === after || !isUnderWay(before) || before?.revision !== after?.revision) return [];
+  const ended = (before?.steps ?? []).filter(({ outcome }) => outcome !== undefined).length;
+  return (after?.steps ?? []).slice(ended).flatMap((step) => (hasUndrained(step) ? step.subject : []));
 }
 
 export const isWriteCheck = ({ action, dataset }: Step): boolean => action === 'probe' && dataset !== undefined;
@@ -231,6 +246,14 @@ export function withOutcome(rollout: Rollout, finished: Step): Rollout {
   const steps = (rollout.steps ?? []).filter((step) => step !== spared);
   const at = steps.findIndex(({ outcome }) => outcome === undefined);
   return { ...rollout, steps: at < 0 ? [...steps, finished] : steps.with(at, finished) };
+}
+
+/** Returns the rollout without its marks that this instance is drained. */
+export function withUndrained({ drained = [], steps = [], ...rollout }: Rollout, subject: string): Rollout {
+  const cleared = ({ isDrained: _, ...step }: Step): Step => step;
+  const others = drained.filter((each) => each !== subject);
+  const kept = steps.map((step) => (step.subject === subject ? cleared(step) : step));
+  return { ...rollout, steps: kept, ...(others.length > 0 && { drained: others }) };
 }
 
 /** Returns what a new rollout takes over from the latest one. Without an undrain command an instance is the operator's concern. */

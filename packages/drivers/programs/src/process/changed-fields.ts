@@ -26,6 +26,7 @@ const POLICY_FIELDS = [
   ['restart', 'restart'],
   ['oneShot', 'oneShot'],
   ['oncePerFleet', 'oncePerFleet'],
+  ['hasNoDependants', 'dependants'],
   ['startWithinMs', 'start.within'],
   ['soakMs', 'verify.soak'],
   ['hosts', 'hosts'],

@@ -5,7 +5,7 @@ import type { Engine, Why } from '@reknit/engine';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { ExistingEtcd } from '@reknit/members';
 import type { RunBook } from '@reknit/model';
-import type { FleetRequest, HostOrder, RolloutExecutor } from '@reknit/rollout';
+import type { FleetRequest, HostOrder, Restarts, RolloutExecutor } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type * as v from 'valibot';
 import type { AgentConfig } from '../agent-config.js';
@@ -66,9 +66,9 @@ export interface Dashboard {
 }
 
 interface FleetCommands {
-  request(request: FleetRequest): Promise<FleetReply>;
-  lead(request: FleetRequest): Promise<FleetReply | undefined>;
-  answer(order: HostOrder): Promise<object>;
+  request(request: FleetRequest, restartOf?: string): Promise<FleetReply>;
+  lead(request: FleetRequest, restartOf?: string): Promise<FleetReply | undefined>;
+  answer(order: HostOrder, restartOf?: string): Promise<object>;
 }
 
 /** Handlers reach the machine only through these, so they also run in virtual time. */
@@ -77,6 +77,9 @@ export interface AgentParts {
   readonly engine: Engine;
   readonly runtime: Runtime;
   readonly rollouts: RolloutExecutor;
+  readonly restarts: Restarts;
+  /** Every agent that may follow a restart knows it as an order. */
+  readonly takesOrders: () => boolean;
   readonly specification: Specification;
   readonly runs: RunBook;
   /** The components that the watch has found. */

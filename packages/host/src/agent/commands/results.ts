@@ -36,6 +36,8 @@ export interface AgentStatus extends EngineStatus {
   readonly store?: readonly string[];
   /** Its revision and its latest rollout. */
   readonly declaration: RolloutReport;
+  /** The restarts that are under way, or have failed since the last deploy. */
+  readonly restarts?: readonly RolloutReport[] | undefined;
   readonly releases?: readonly CurrentRelease[];
   /** It is absent unless a backup is declared. */
   readonly backup?: BackupReport | undefined;
@@ -234,6 +236,7 @@ export const STEP = v.object({
 
 const ROLLOUT = v.object({
   revision: integer(),
+  restartOf: v.optional(text()),
   by: text(),
   phase: text(),
   changes: list(CHANGE),

@@ -7,7 +7,6 @@ import type { Engine } from '@reknit/engine';
 import { conditionsNamed, type MemberAnswers } from '@reknit/health';
 import type { ExistingEtcd, NodeSpec } from '@reknit/members';
 import { BACKUP_SUBJECT, type Mode } from '@reknit/model';
-import { isUnderWay } from '@reknit/rollout';
 import * as v from 'valibot';
 import { parseDeclaration, parseNodes, parsePages, parseStore } from '../agent-config.js';
 import { AgentError } from '../agent-error.js';
@@ -231,8 +230,8 @@ export const COMMANDS = {
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
     async handle({ by }, context) {
-      const { rollout } = context.specification.record;
-      if (rollout?.isOfFleet !== true || !isUnderWay(rollout)) return await context.rollouts.cancel(by);
+      const rollout = context.restarts.cancellable();
+      if (rollout?.isOfFleet !== true) return await context.restarts.cancel(by);
       const reply = await partOf(context, 'fleetRollouts').request({ kind: 'cancel', by });
       if ('loop' in reply) throw new AgentError('refused', say('command.change-refused', { reason: reply.loop }));
       return { revision: reply.revision, changes: reply.changes, newPorts: [], rollout: reply.rollout ?? rollout };
@@ -240,33 +239,35 @@ export const COMMANDS = {
   }),
   /** Asks the controller for a rollout of all hosts. A peer gets no reply unless this agent is the controller. */
   'fleet-change': command({
-    input: v.object({ request: FLEET_REQUEST }),
+    input: v.object({ request: FLEET_REQUEST, restartOf: v.optional(TEXT) }),
     result: v.object({ reply: v.optional(anyObject() as v.GenericSchema<FleetReply>) }),
     callers: ['socket', 'action', 'peer'],
-    handle: async ({ request }, context) => ({
-      reply: await partOf(context, 'fleetRollouts')[context.caller === 'peer' ? 'lead' : 'request'](request),
+    handle: async ({ request, restartOf }, context) => ({
+      reply: await partOf(context, 'fleetRollouts')[context.caller === 'peer' ? 'lead' : 'request'](request, restartOf),
     }),
   }),
   /** What the controller asks of each host in such a rollout. */
   'fleet-order': command({
-    input: v.object({ order: HOST_ORDER }),
+    input: v.object({ order: HOST_ORDER, restartOf: v.optional(TEXT) }),
     result: anyObject(),
     callers: ['peer'],
-    handle: ({ order }, context) => partOf(context, 'fleetRollouts').answer(order),
+    handle: ({ order, restartOf }, context) => partOf(context, 'fleetRollouts').answer(order, restartOf),
   }),
-  /** Restarts its instances on this host one by one, as a rollout. */
+  /** Restarts its instances on this host one by one. A caller that sends `isOrder` can follow a restart that is no revision. */
   'restart-component': command({
-    input: v.object({ component: TEXT, by: TEXT, confirm: v.optional(texts()) }),
+    input: v.object({ component: TEXT, by: TEXT, confirm: v.optional(texts()), isOrder: v.optional(flag()) }),
     result: APPLY_ANSWER,
     callers: ['socket', 'action'],
-    handle: ({ component, by, confirm }, { rollouts }) => rollouts.restart(component, by, confirm),
+    handle: ({ isOrder, ...request }, { rollouts, restarts, takesOrders }) =>
+      (isOrder && takesOrders() ? restarts : rollouts).restart(request),
   }),
-  /** Answers as soon as the report's sequence differs from `after`, so at once for 0. */
+  /** Answers as soon as the report's sequence differs from `after`, so at once for 0. It is about the deploys unless it names a component. */
   rollout: query({
-    input: v.object({ after: number() }),
+    input: v.object({ after: number(), restartOf: v.optional(TEXT) }),
     result: ROLLOUT_REPORT,
     callers: ['socket', 'action', 'peer'],
-    handle: ({ after }, { specification }) => specification.reportAfter(after),
+    handle: ({ after, restartOf }, { specification, restarts }) =>
+      restartOf === undefined ? specification.reportAfter(after) : restarts.reportAfter(restartOf, after),
   }),
   /** `to` is a host or an instance. The answer comes once the new primary has verified a write. */
   switchover: command({

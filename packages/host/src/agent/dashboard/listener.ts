@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { messageOf } from '@reknit/base';
 import { say } from '@reknit/base/codes';
 import type { Engine } from '@reknit/engine';
+import type { Restarts } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import { createTls, type Tls } from '@reknit/runtime/node';
 import type { AgentConfig } from '../agent-config.js';
@@ -28,6 +29,7 @@ export interface DashboardSources {
   readonly engine: Pick<Engine, 'status' | 'evidence' | 'conditions' | 'lastingMs' | 'incidents' | 'incident'>;
   readonly events: Pick<EventLog, 'follow'>;
   readonly specification: Pick<Specification, 'report'>;
+  readonly restarts: Pick<Restarts, 'reports'>;
   readonly history: Pick<StoreHistory, 'stepMs' | 'samples' | 'findLeader'>;
   readonly tokens: Pick<Tokens, 'grantOf'>;
 }

@@ -24,7 +24,7 @@ const request: v.GenericSchema = v.variant('kind', [
     basedOn: v.optional(v.number()),
     confirm,
   }),
-  v.object({ kind: v.literal('restart'), component: v.string(), by, confirm }),
+  v.object({ kind: v.literal('restart'), component: v.string(), by, confirm, isOrder: v.optional(v.boolean()) }),
   v.object({ kind: v.literal('cancel'), by }),
   v.object({ kind: v.literal('read') }),
 ]);

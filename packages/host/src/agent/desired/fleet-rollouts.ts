@@ -8,7 +8,9 @@ import { type DeclarationReport, isReporting, markOf } from '@reknit/health';
 import type { StoreClient } from '@reknit/model';
 import { type ComponentDriver, withReleases } from '@reknit/programs';
 import {
+  type FleetAnswer,
   FleetController,
+  type FleetControllerOptions,
   FleetFollower,
   type FleetRequest,
   type HostAnswers,
@@ -16,6 +18,7 @@ import {
   isUnderWay,
   type KnownHost,
   NO_STAMP,
+  type RestartLane,
 } from '@reknit/rollout';
 import { sleep } from '@reknit/runtime';
 import type { AgentConfig } from '../agent-config.js';
@@ -29,15 +32,26 @@ import { whyNotScheduled } from '../schedules.js';
 import type { FleetReply } from './fleet-messages.js';
 import { COMPONENT_RULES, type Declaration } from './rollout.js';
 
-interface Parts extends Pick<AgentParts, 'engine' | 'rollouts' | 'specification'>, Peers {
+interface Parts extends Pick<AgentParts, 'engine' | 'rollouts' | 'restarts' | 'takesOrders' | 'specification'>, Peers {
   readonly store: StoreClient;
   readonly gossip: Gossip;
   readonly processDriver: () => ComponentDriver;
 }
 
+/** The parts of the deploys, or those of one component's restarts. */
+interface Lane extends Pick<RestartLane, 'executor'> {
+  readonly journal: Pick<RestartLane['journal'], 'record' | 'report' | 'reportAfter'>;
+  readonly follower: FleetFollower;
+  readonly controller: FleetController;
+  /** The last time at which this host has reminded the controller of it. */
+  remindedAt?: Millis;
+}
+
 /** This covers the session of a dead controller, an election of the store, and one of the agents. */
 const CONTROLLER_WITHIN_MS: Millis = 20_000;
 const ASK_AGAIN_MS: Millis = 250;
+/** A controller that has missed a restart, or has forgotten it, learns of it within this time. */
+const REMIND_EVERY_MS: Millis = 5000;
 /** A call to a host that gossip does not hear is given up at the next of these checks. */
 const CHECK_CALL_EVERY_MS: Millis = 2000;
 
@@ -47,42 +61,29 @@ export class FleetRollouts {
   readonly #host: string;
   readonly #config: AgentConfig;
   readonly #isOn: boolean;
-  readonly #follower: FleetFollower;
-  readonly #controller: FleetController;
+  readonly #deploys: Lane;
+  readonly #restarts: Map<string, Lane> = new Map();
+  #hasEnded = false;
 
   constructor(config: AgentConfig, platform: AgentPlatform, parts: Parts) {
-    const { gossip, dataDir } = config;
-    const { runtime, secret } = platform;
-    const { engine, rollouts, specification, store, processDriver } = parts;
-    const host = gossip?.host ?? platform.hostName;
+    const { rollouts, specification } = parts;
     this.#platform = platform;
     this.#parts = parts;
-    this.#host = host;
+    this.#host = config.gossip?.host ?? platform.hostName;
     this.#config = config;
-    this.#isOn = gossip?.remoteCommands === true && specification.path !== undefined;
-    this.#follower = new FleetFollower({
-      ...{ clock: runtime.clock, host, dataDir, rollouts, journal: specification, driver: processDriver },
-      status: () => engine.status(),
-      returnsOf: (given: Declaration) => specification.returnsOf(given.components),
-      withReleases: (given: Declaration) => ({ ...given, components: withReleases(given.components) }),
-    });
-    this.#controller = new FleetController({
-      ...{ runtime, store, host, rules: COMPONENT_RULES },
-      sign: (text) => acceptedSecrets(secret).map((key) => createHmac('sha256', key).update(text).digest('hex')),
-      controllerEpoch: () => this.#ownEpoch(),
-      onStandBy: () => void this.#sayWhyStalled(),
-      hosts: () => this.#hosts(),
-      awaitedBy: (stop) => rollouts.awaitedBy(stop),
-      order: (to, order) => this.#order(to, order),
-    });
+    this.#isOn = config.gossip?.remoteCommands === true && specification.path !== undefined;
+    this.#deploys = this.#open({ executor: rollouts, journal: specification }, undefined);
   }
 
   start(): void {
-    if (this.#isOn) void this.#controller.run();
+    if (!this.#isOn) return;
+    void this.#deploys.controller.run();
+    for (const { restartOf, isOfFleet } of this.#parts.restarts.underWay()) if (isOfFleet) this.#laneOf(restartOf);
   }
 
   end(): void {
-    this.#controller.end();
+    this.#hasEnded = true;
+    for (const { controller } of [this.#deploys, ...this.#restarts.values()]) controller.end();
   }
 
   report(): DeclarationReport {
@@ -96,12 +97,14 @@ export class FleetRollouts {
         .filter(({ policy }) => policy.digest !== undefined)
         .map((each) => ({ name: each.name, mark: markOf(each), hosts: each.policy.hosts ?? [] })),
       problem:
-        this.#follower.refusal ?? (failed && `revision ${rollout!.revision} has failed at ${failed.subject}: ${failed.detail}`),
+        this.#deploys.follower.refusal ??
+        (failed && `revision ${rollout!.revision} has failed at ${failed.subject}: ${failed.detail}`),
     };
   }
 
   /** Hands the request to the controller, wherever that is. @throws AgentError or RequestRefused */
-  async request(request: FleetRequest): Promise<FleetReply> {
+  async request(request: FleetRequest, named?: string): Promise<FleetReply> {
+    const restartOf = request.kind === 'cancel' ? this.#parts.restarts.cancellable()?.restartOf : named;
     const { clock } = this.#platform.runtime;
     this.#requireOn();
     const wanted = request.kind === 'apply' ? request.shares.flatMap(({ components }) => components) : [];
@@ -112,21 +115,39 @@ export class FleetRollouts {
       return { loop: `the agent of host ${other.name} was started without  fleet.remoteCommands` };
     const deadline = clock.now() + CONTROLLER_WITHIN_MS;
     const pace = { pause: () => sleep(clock, ASK_AGAIN_MS), isOver: () => clock.now() >= deadline };
-    const reply = await pollFor(async () => (await this.lead(request)) ?? (await this.#forward(request)), pace);
+    const reply = await pollFor(
+      async () => (await this.lead(request, restartOf)) ?? (await this.#forward(request, restartOf)),
+      pace,
+    );
     if (reply !== undefined) return reply;
     throw new AgentError('refused', say('command.no-controller'));
   }
 
   /** Returns undefined unless this agent is the controller. */
-  async lead(request: FleetRequest): Promise<FleetReply | undefined> {
+  async lead(request: FleetRequest, restartOf?: string): Promise<FleetReply | undefined> {
+    const { controller } = this.#deploys;
     if (this.#ownEpoch() === undefined) return undefined;
-    return await this.#controller.request(request);
+    if (request.kind !== 'restart')
+      return await (restartOf === undefined ? controller.request(request) : this.#leadOrder(request, restartOf));
+    const answer = request.isOrder && this.#parts.takesOrders() ? await this.#leadOrder(request, request.component) : undefined;
+    // A restart that takes up edited files deploys them.
+    return answer?.rollout === undefined ? await controller.request({ ...request, isOrder: false }) : answer;
   }
 
-  async answer(order: HostOrder): Promise<object> {
+  async #leadOrder(request: FleetRequest, component: string): Promise<FleetAnswer> {
+    const answer = await this.#laneOf(component).controller.request(request);
+    const { revision } = this.#parts.specification.record;
+    return { ...answer, revision, hosts: answer.hosts.map((each) => ({ ...each, revision })) };
+  }
+
+  async answer(order: HostOrder, restartOf?: string): Promise<object> {
     this.#requireOn();
+    if (restartOf !== undefined) {
+      const { follower, controller } = this.#laneOf(restartOf);
+      return await follower.answer(order).finally(() => controller.wakeIfAsleep());
+    }
     const wasChanging = isUnderWay(this.#parts.specification.record.fleet?.rollout);
-    const answer = await this.#follower.answer(order);
+    const answer = await this.#deploys.follower.answer(order);
     // A `status` right after the command must not compare this host's old report with the new one of another.
     if (order.kind === 'follow' && !(wasChanging && isUnderWay(order.record.rollout))) this.#parts.gossip.announce();
     return answer;
@@ -138,22 +159,60 @@ export class FleetRollouts {
     return takesOrders ? this.#order(host, { kind: 'probe', subject }).then(({ passes }) => passes) : undefined;
   }
 
+  #laneOf(restartOf: string | undefined): Lane {
+    if (restartOf === undefined) return this.#deploys;
+    const known = this.#restarts.get(restartOf);
+    if (known !== undefined) return known;
+    const lane = this.#open(this.#parts.restarts.laneOf(restartOf), restartOf);
+    this.#restarts.set(restartOf, lane);
+    if (!this.#hasEnded) void lane.controller.run();
+    return lane;
+  }
+
+  #open({ executor, journal }: Pick<Lane, 'executor' | 'journal'>, restartOf: string | undefined): Lane {
+    const { runtime, secret } = this.#platform;
+    const { engine, rollouts, specification, store, processDriver } = this.#parts;
+    const [host, { dataDir }] = [this.#host, this.#config];
+    const follower = new FleetFollower({
+      ...{ clock: runtime.clock, host, dataDir, rollouts: executor, journal, driver: processDriver },
+      status: () => engine.status(),
+      returnsOf: (given: Declaration) => specification.returnsOf(given.components),
+      withReleases: (given: Declaration) => ({ ...given, components: withReleases(given.components) }),
+    });
+    const restarts: FleetControllerOptions['restarts'] = {
+      isUnderWay: () => isUnderWay(journal.record.fleet?.rollout),
+      deployed: () => specification.record.fleet?.declaration,
+    };
+    const controller = new FleetController({
+      ...{ runtime, store, host, rules: COMPONENT_RULES, ...(restartOf !== undefined && { restarts }) },
+      sign: (text) => acceptedSecrets(secret).map((key) => createHmac('sha256', key).update(text).digest('hex')),
+      controllerEpoch: () => this.#ownEpoch(),
+      onStandBy: () => void this.#standBy(restartOf),
+      hosts: () => this.#hosts(),
+      awaitedBy: (stop) => rollouts.awaitedBy(stop),
+      order: (to, order) => this.#order(to, order, restartOf),
+    });
+    return { executor, journal, follower, controller };
+  }
+
   /** A request whose answer is lost can be sent again: it finds its own rollout under way. */
-  async #forward(request: FleetRequest): Promise<FleetReply | undefined> {
+  async #forward(request: FleetRequest, restartOf: string | undefined): Promise<FleetReply | undefined> {
     const { engine, gossip } = this.#parts;
     const { controller } = engine.status();
     const host = gossip.members.find(({ name }) => name === controller?.observer)?.host;
     if (host === undefined) return undefined;
     try {
-      return (await this.#call(host, 'fleet-change', { request })).reply;
+      return (await this.#call(host, 'fleet-change', { request, restartOf })).reply;
     } catch (error) {
       if (error instanceof AgentError && error.code !== 'refused') return undefined;
       throw error;
     }
   }
 
-  async #order<Order extends HostOrder>(host: string, order: Order): Promise<HostAnswers[Order['kind']]> {
-    const answer = await (host === this.#host ? this.answer(order) : this.#call(host, 'fleet-order', { order }));
+  async #order<Order extends HostOrder>(host: string, order: Order, restartOf?: string): Promise<HostAnswers[Order['kind']]> {
+    const answer = await (host === this.#host
+      ? this.answer(order, restartOf)
+      : this.#call(host, 'fleet-order', { order, restartOf }));
     // The follower gives each kind of order the answer that `HostAnswers` names for it.
     return answer as HostAnswers[Order['kind']];
   }
@@ -183,12 +242,20 @@ export class FleetRollouts {
     return controller?.mine === true && !this.#parts.rollouts.standing().hasEnded ? controller.epoch : undefined;
   }
 
-  async #sayWhyStalled(): Promise<void> {
-    const { engine, specification, rollouts } = this.#parts;
+  /** Gossip tells the controller of unfinished deploys, but not of restarts, so a host that waits for one reminds it. */
+  async #standBy(restartOf: string | undefined): Promise<void> {
+    const lane = this.#laneOf(restartOf);
+    const now = this.#platform.runtime.clock.now();
+    const { stamp } = lane.journal.record.fleet ?? {};
     const waitingFor = 'a controller, which needs a quorum of the store';
-    const stamp = specification.record.fleet?.stamp;
-    if (stamp === undefined || engine.status().controller !== undefined || specification.report.waitingFor === waitingFor) return;
-    await rollouts.obey({ kind: 'progress', stamp, progress: { waitingFor, isPausing: true } });
+    if (stamp === undefined) return;
+    if (this.#parts.engine.status().controller === undefined) {
+      if (lane.journal.report.waitingFor !== waitingFor)
+        await lane.executor.obey({ kind: 'progress', stamp, progress: { waitingFor, isPausing: true } });
+    } else if (restartOf !== undefined && now - (lane.remindedAt ?? Number.NEGATIVE_INFINITY) >= REMIND_EVERY_MS) {
+      lane.remindedAt = now;
+      await this.#forward({ kind: 'read' }, restartOf).catch(() => undefined);
+    }
   }
 
   #requireOn(): void {

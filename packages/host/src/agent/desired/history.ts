@@ -4,10 +4,11 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
-import type { Change, Rollout, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/rollout';
-import { withRollbackCode } from '@reknit/rollout';
-import { replaceNodeFile } from '@reknit/runtime/node';
+import type { Change, RestartFile, RestartPlace, Rollout, RolloutPhase, RolloutRecord, WantedShare } from '@reknit/rollout';
+import { readRestarts, withRollbackCode } from '@reknit/rollout';
+import { createNodeDisk, replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
+import { restartsPath } from '../agent-files.js';
 import { type Release, withDeploy } from './releases.js';
 import type { Declaration } from './rollout.js';
 
@@ -52,6 +53,11 @@ export function readHistory(configPath: string): readonly Revision[] {
   const file = readJson(v.object({ revisions: ENTRIES }), () => readFileSync(historyPath(configPath), 'utf8'));
   return file?.revisions.filter((each): each is Revision => v.is(REVISION, each)).map(withRollbackCode) ?? [];
 }
+
+/** Restarts are no revisions, and have a file of their own beside this one. */
+export const restartsFileOf = (dataDir: string): RestartPlace => ({ disk: createNodeDisk(), path: restartsPath(dataDir) });
+
+export const restartsIn = (dataDir: string): RestartFile => readRestarts(restartsFileOf(dataDir));
 
 /** Versions up to 0.3.0 have stored none. They then follow from the revisions that are left. */
 export function readReleases(configPath: string): readonly Release[] {

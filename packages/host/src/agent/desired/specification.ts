@@ -133,7 +133,7 @@ export class Specification implements RolloutJournal {
   write(record: RolloutRecord<Declaration>): void {
     if (this.path === undefined) return;
     const { declaration, revision, previous, rollout, fleet } = record;
-    // A rolling restart declares nothing, so an edit of the file before it still counts at the next start.
+    // A revision that only restarts declares nothing, so an edit of the file before it still counts at the next start.
     const path = sharesIn(record) === this.#storedShares ? undefined : this.#sourcePath;
     const { components, pages, backup, watch } = declaration;
     const withdrawn = withdrawnAfter(this.#withdrawn, this.declaration.components, record);

@@ -2,7 +2,7 @@
 import { type Said, say } from '@reknit/base/codes';
 import type { ProcessComponent } from '@reknit/kinds';
 import { withReleases } from '@reknit/programs';
-import { filesChangedBy, pinned } from '@reknit/rollout';
+import { filesChangedBy, isMigration, pinned } from '@reknit/rollout';
 import { agentConfigPath } from '../desired/config-file.js';
 import { type Revision, readHistory } from '../desired/history.js';
 import { areSameComponents } from '../desired/same-components.js';
@@ -121,11 +121,11 @@ function earlierRevisions(history: readonly Revision[], host: string | undefined
   return isFleet ? withCommonVersions(states, seen) : states;
 }
 
-/** An earlier version of a job, a migration for example, would not undo what the later one has done, so jobs stay as they are. */
+/** An earlier version of a migration would not undo what the later one has done, so migrations stay as they are. */
 function componentsToRestore(earlier: Running['components'], present: Running['components']): Running['components'] {
-  const components = earlier.map(
-    ({ fallBack: _, ...old }) => (old.policy.oneShot === true && present.find(({ name }) => name === old.name)) || old,
-  );
+  const staying = (old: ProcessComponent): ProcessComponent | undefined =>
+    present.find((now) => now.name === old.name && old.policy.oneShot === true && isMigration(now, [...present, ...earlier]));
+  const components = earlier.map(({ fallBack: _, ...old }) => staying(old) ?? old);
   const restored = pinned({ components, pages: [] }, { components: present, pages: [] });
   // A link may have moved again without an apply.
   return pinned(restored, { components: withReleases(present), pages: [] }).components;

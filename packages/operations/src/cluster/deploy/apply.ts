@@ -218,7 +218,7 @@ export async function restartComponent(directory: string, name: string, options:
     ...checkPrimaries({ components: [component], subjects }, options.confirm),
     ...checkFailedJobs(running, [name]),
   ]);
-  const begun = await ask({ kind: 'restart', component: name, by: options.by, confirm: options.confirm });
+  const begun = await ask({ kind: 'restart', component: name, by: options.by, confirm: options.confirm, isOrder: true });
   options.onPlanned?.({ dataDir, revision: begun.revision, changes: begun.changes }, warnings);
   const result = await follow(hosts, begun, options);
   // A host that is down matters only if an instance has stayed on it.

@@ -7,7 +7,9 @@ import {
   readHistory,
   readReleases,
   releasesOf,
+  restartsIn,
 } from '@reknit/host/agent';
+import type { PastRestart } from '@reknit/rollout';
 import { deploymentIn, nearestDirectory } from '../deployment/deployment.js';
 
 export interface History {
@@ -19,6 +21,8 @@ export interface History {
     readonly isOfFleet?: true;
     readonly releases: readonly NamedRelease[];
   })[];
+  /** The recent restarts of components, the newest last. */
+  readonly restarts: readonly PastRestart[];
 }
 
 export function listRevisions(data: string | undefined): History {
@@ -29,5 +33,5 @@ export function listRevisions(data: string | undefined): History {
     releases: releasesOf(componentsOfRevision({ components, ...(fleet && { fleet }) }), known),
     ...(fleet && { isOfFleet: true as const }),
   }));
-  return { dataDir, current: config.revision ?? 1, revisions };
+  return { dataDir, current: config.revision ?? 1, revisions, restarts: restartsIn(dataDir).recent };
 }

@@ -1,6 +1,13 @@
 import type { HealthCondition } from '@reknit/health';
-import { type AgentConnection, failedClosingSteps, isUnderWay, type Rollout, type RolloutReport } from '@reknit/host/agent';
-import type { FleetAnswer, Progress } from '@reknit/rollout';
+import {
+  type AgentConnection,
+  failedClosingSteps,
+  isUnderWay,
+  type Rollout,
+  type RolloutReport,
+  restartsIn,
+} from '@reknit/host/agent';
+import { type FleetAnswer, nameOfRollout, type Progress } from '@reknit/rollout';
 import { OperationError } from '../../common/operation-error.js';
 import { follow } from '../agent/follow.js';
 import type { Site } from '../agent/site.js';
@@ -58,11 +65,12 @@ export function followRollout(site: Site, begun: Rollout, callbacks: RolloutCall
   const { onProgress, onAgentLost, onFailingCaller } = callbacks;
   let before: Promise<readonly HealthCondition[]> | undefined;
   return follow(site, {
-    name: `revision ${begun.revision}`,
+    name: nameOfRollout(begun),
     begun,
     async *watch(agent) {
       before ??= onFailingCaller && conditionsAt(agent);
-      for (let report = await agent.rollout(0); ; report = await agent.rollout(report.sequence)) {
+      const reportAfter = (sequence: number): Promise<RolloutReport> => agent.rollout(sequence, begun.restartOf);
+      for (let report = await reportAfter(0); ; report = await reportAfter(report.sequence)) {
         const rollout = rolloutIn(report, begun);
         onProgress?.(rollout, report);
         if (before !== undefined && isApplied(rollout)) {
@@ -75,7 +83,7 @@ export function followRollout(site: Site, begun: Rollout, callbacks: RolloutCall
       }
     },
     onAgentLost() {
-      const recorded = typeof site === 'string' ? readAgentConfig(site)?.rollout : undefined;
+      const recorded = typeof site === 'string' ? recordedIn(site, begun) : undefined;
       if (recorded?.revision !== begun.revision || isUnderWay(recorded)) return void onAgentLost?.();
       onProgress?.(recorded, {});
       return recorded;
@@ -83,10 +91,14 @@ export function followRollout(site: Site, begun: Rollout, callbacks: RolloutCall
   });
 }
 
-function rolloutIn(report: RolloutReport, { revision, isOfFleet }: Rollout): Rollout {
+const recordedIn = (dataDir: string, { restartOf }: Rollout): Rollout | undefined =>
+  restartOf === undefined ? readAgentConfig(dataDir)?.rollout : restartsIn(dataDir).latest.get(restartOf)?.rollout;
+
+function rolloutIn(report: RolloutReport, begun: Rollout): Rollout {
+  const { revision, isOfFleet } = begun;
   const rollout = (isOfFleet && report.ofFleet) || report.rollout;
   if (rollout?.revision === revision) return rollout;
   throw isOfFleet && (rollout?.revision ?? 0) < revision
-    ? new OperationError(`revision ${revision} has begun without this host`, 'follow it with  reknit status  on another')
-    : new OperationError(`revision ${revision} was replaced by another one`, 'see what runs with  reknit status');
+    ? new OperationError(`${nameOfRollout(begun)} has begun without this host`, 'follow it with  reknit status  on another')
+    : new OperationError(`${nameOfRollout(begun)} was replaced by another one`, 'see what runs with  reknit status');
 }

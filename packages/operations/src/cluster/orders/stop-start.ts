@@ -43,9 +43,10 @@ export function stopInstances(
   const names = instancesNamed(site, target);
   refuseUnstoppable(site, target, names);
   return askAgent(endpoints, target, async (agent) => {
-    const { subjects, declaration: { rollout } = {} } = await agent.status();
+    const { subjects, declaration, restarts = [] } = await agent.status();
     // A removal waits for a job that is running, and names this command to end it.
-    if (isChanging(rollout) && rollout?.steps?.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
+    const steps = [declaration, ...restarts].flatMap(({ rollout }) => (isChanging(rollout) ? (rollout?.steps ?? []) : []));
+    if (steps.some(({ subject, action }) => names.includes(subject) && action !== 'remove'))
       throw new OperationError(`${target} is part of a rollout`, 'wait for it, or end it with  reknit apply --cancel');
     const stop = async (each: Subject): Promise<InstanceOutcome> => {
       const [name, state] = [each.subject, stateOf(each)];

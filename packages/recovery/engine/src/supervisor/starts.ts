@@ -18,6 +18,7 @@ import {
   spend,
   underWay,
 } from '@reknit/repair';
+import { JOB_WITHIN_MS } from '@reknit/rollout';
 import type { ProcessIdentity } from '@reknit/runtime';
 import type { Down, Launching, Starting } from './contract.js';
 import { isAfterStop, runHook } from './hooks.js';
@@ -177,6 +178,7 @@ function noteReady(step: Step, tookMs: Millis): void {
 }
 
 export function startLimitMs({ memory, policy, view }: Pick<Step, 'memory' | 'policy' | 'view'>): Millis {
+  if (policy.oneShot === true) return policy.startWithinMs ?? JOB_WITHIN_MS;
   const longestMs = Math.max(memory.slowestStartMs, memory.halt?.exceededLimitMs ?? 0);
   return policy.startWithinMs ?? Math.max(view.settings.readyTimeoutMs, 2 * longestMs);
 }

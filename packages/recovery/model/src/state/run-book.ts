@@ -1,7 +1,7 @@
 // The recent runs of each job on one host. Each job has its own file and its own limit, so a frequent one pushes out nothing else.
-import { attempt, parseJson, utf8Decode } from '@reknit/base';
+import { attempt, parseJson } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
-import { type Disk, replaceFile } from '@reknit/runtime';
+import { type Disk, readText, replaceFile } from '@reknit/runtime';
 import type { ExitStatus } from '../facts.js';
 
 export interface BegunRun {
@@ -14,6 +14,8 @@ export interface BegunRun {
   /** It is present if the run was that of another host, which was lost. */
   readonly host?: string | undefined;
   readonly by?: string | undefined;
+  /** The number of the order that has started it, among those for its job. */
+  readonly order?: number | undefined;
   /** All times are milliseconds since 1970. */
   readonly dueAt?: number | undefined;
   readonly startedAt: number;
@@ -96,14 +98,7 @@ export class RunBook {
   }
 
   #read(component: string): readonly Run[] {
-    const text = attempt(() => {
-      const file = this.#disk.open(this.#pathOf(component), 'read');
-      try {
-        return utf8Decode(file.read(0, file.size()));
-      } finally {
-        file.close();
-      }
-    });
+    const text = attempt(() => readText(this.#disk, this.#pathOf(component)));
     const { runs } = Object(parseJson(text ?? ''));
     return Array.isArray(runs) ? runs.filter(isRun) : [];
   }

@@ -5,6 +5,8 @@
 //     has, and a new controller first stamps that with a higher term, which ends the orders of the old one.
 //  3. Every host that answers has the outcome of a step before the next one begins.
 //  4. Each round starts from a survey of the hosts, so whatever a failed call has left undone is done by the next round.
+//
+// One instance orders the deploys. The restarts of each component have another one, which sleeps while none is under way.
 
 import { backOffMs, type Millis, messageOf } from '@reknit/base';
 import { say, withCode } from '@reknit/base/codes';
@@ -43,11 +45,17 @@ export interface KnownHost {
   readonly report: DeclarationReport | undefined;
 }
 
-interface FleetControllerOptions {
+export interface FleetControllerOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'log' | 'random'>;
   readonly rules: ComponentRules;
   readonly store: StoreClient;
   readonly sign: Sign;
+  /** With this it orders the restarts of one component. They declare nothing, so the store holds no counters for them. */
+  readonly restarts?: {
+    /** Tells it by this host's copy of the record. */
+    isUnderWay(): boolean;
+    deployed(): Declaration | undefined;
+  };
   readonly host: string;
   /** Returns the controller epoch if this agent is the controller now. */
   controllerEpoch(): number | undefined;
@@ -61,7 +69,7 @@ interface FleetControllerOptions {
 }
 
 type Check = Extract<HostOrder, { readonly kind: 'survey' }>['check'];
-type Next = { readonly waitMs: Millis } | { readonly watch: string };
+type Next = { readonly waitMs: Millis } | { readonly watch: string } | { readonly isAsleep: true };
 
 const AT_ONCE: Next = { waitMs: 0 };
 /** Nothing announces that an instance has arrived on another host, or that a pause has ended. */
@@ -90,6 +98,9 @@ export class FleetController {
   #retries = 0;
   #wake: () => void = () => undefined;
   #hasEnded = false;
+  #isAsleep = false;
+  /** A request or a new record may have left a host behind. */
+  #isDue = false;
 
   constructor(options: FleetControllerOptions) {
     this.#options = options;
@@ -117,9 +128,16 @@ export class FleetController {
     this.#wake();
   }
 
+  /** Call it when this host's copy of a restart has changed. */
+  wakeIfAsleep(): void {
+    if (this.#isAsleep) this.#wake();
+  }
+
   /** Answers once the hosts have the record. If it rejects, nothing has changed. */
   request(request: FleetRequest): Promise<FleetAnswer> {
     return this.#inTurn(async () => {
+      this.#isDue = true;
+      this.wakeIfAsleep();
       await this.#lead();
       const id = this.#options.runtime.random.bytes(8).join('.');
       const { fleet, shares, decision } = await this.#consider(request, id);
@@ -164,14 +182,19 @@ export class FleetController {
   }
 
   async #round(): Promise<Next> {
-    if (!this.#hasWork()) return IDLE;
+    const { restarts } = this.#options;
+    this.#isAsleep = restarts !== undefined && !this.#isDue && !restarts.isUnderWay();
+    if (this.#isAsleep) return { isAsleep: true };
+    if (restarts === undefined && !this.#hasWork()) return IDLE;
     if (this.#options.controllerEpoch() === undefined) {
+      this.#isDue = false;
       this.#options.onStandBy();
       return IDLE;
     }
     const head = await this.#lead();
     const fleet = await this.#survey((record) => record?.declaration);
     const { record, hosts } = fleet;
+    this.#isDue = isUnderWay(record?.rollout);
     if (record === undefined) return IDLE;
     const { spread } = head.counters;
     if (this.#term === undefined && spread > record.revision) {
@@ -179,10 +202,13 @@ export class FleetController {
       return this.#backOff();
     }
     const step = isUnderWay(record.rollout) ? currentStep(record.rollout) : undefined;
-    if (step === undefined) return await this.#catchUp(record, fleet);
-    if (this.#term === undefined) return await this.#issue({ record, logs: [] }, hosts);
-    const late = hosts.filter((each) => isBehind(each, record));
+    if (step === undefined && restarts === undefined) return await this.#catchUp(record, fleet);
+    if (step !== undefined && this.#term === undefined) return await this.#issue({ record, logs: [] }, hosts);
+    // The end of an earlier restart must not replace one that a host has begun alone.
+    const isAlone = ({ busyWith, isFollowing }: HostSurvey): boolean => busyWith !== undefined && !isFollowing;
+    const late = hosts.filter((each) => isBehind(each, record) && (step !== undefined || !isAlone(each)));
     const taken = await Promise.all(late.map(({ host }) => this.#send(host, record, 'follow', hosts)));
+    if (step === undefined) return IDLE;
     return taken.includes(true) ? AT_ONCE : await this.#advance(step, record, fleet);
   }
 
@@ -256,11 +282,11 @@ export class FleetController {
   }
 
   async #lead(): Promise<Head> {
-    const { store, sign, controllerEpoch } = this.#options;
+    const { store, sign, restarts, controllerEpoch } = this.#options;
     const epoch = controllerEpoch();
     if (epoch === undefined) throw new RequestRefused(say('command.controller-changed'));
     if (this.#head?.controllerEpoch === epoch) return this.#head;
-    const head = new Head(store, sign, epoch);
+    const head = new Head(store, restarts === undefined ? sign : undefined, epoch);
     await head.read();
     this.#term = undefined;
     this.#head = head;
@@ -269,7 +295,7 @@ export class FleetController {
 
   /** Asks every host how it differs from a declaration, and takes up the newest record that any of them has. */
   async #survey(declarationOf: (record: FleetRecord | undefined) => Declaration | undefined, check?: Check): Promise<Fleet> {
-    const { rules, host: own } = this.#options;
+    const { rules, host: own, restarts } = this.#options;
     const record = this.#record;
     const known = this.#options.hosts();
     for (const host of this.#reasons.keys()) if (known.every(({ name }) => name !== host)) this.#reasons.delete(host);
@@ -296,9 +322,11 @@ export class FleetController {
       this.#term = undefined;
       return await this.#survey(declarationOf, check);
     }
-    const revisions = [record, ...hosts, ...known.map(({ report }) => report)].map((each) => each?.revision ?? 0);
+    const reported = restarts === undefined ? known.map(({ report }) => report) : [];
+    const revisions = [record, ...hosts, ...reported].map((each) => each?.revision ?? 0);
     const highest = Math.max(this.#head!.counters.issued, ...revisions);
-    return { rules, record, hosts, highest, reports: new Map(known.map(({ name, report }) => [name, report])) };
+    const deployed = restarts === undefined ? record?.declaration : restarts.deployed();
+    return { rules, record, deployed, hosts, highest, reports: new Map(known.map(({ name, report }) => [name, report])) };
   }
 
   async #issue({ record: next, logs }: Decision, hosts: readonly HostSurvey[]): Promise<Next> {

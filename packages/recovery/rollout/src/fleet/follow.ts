@@ -14,6 +14,7 @@ import {
   type Step,
   verifiedOf,
 } from '../record.js';
+import { isRollback } from '../releases.js';
 
 type Follow = Extract<Input, { readonly kind: 'follow' }>;
 
@@ -67,7 +68,10 @@ function catchUp(
   const isApplied = phase === 'applied';
   const hasNewFiles = isApplied && ofFleet.some(({ causes }) => causes.some((cause) => cause.startsWith('/')));
   const inherited = inheritedFrom(own.rollout, declaration.components, view.rules);
-  const planned = plan(view, own.declaration, declaration, hasNewFiles ? 'everything' : 'declaration', inherited);
+  const planned = plan(view, own.declaration, declaration, hasNewFiles ? 'everything' : 'declaration', {
+    ...inherited,
+    sparesJobs: isRollback({ code }),
+  });
   // A job whose last run was that of an undone revision must not run its earlier version now.
   const oldJobs = declaration.components.filter(
     (job) =>

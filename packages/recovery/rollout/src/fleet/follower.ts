@@ -73,6 +73,7 @@ export class FleetFollower {
     const { subjects, killSwitch, pauses, modes } = status();
     const { backAgoMs, isAttempting, finished } = rollouts.standing();
     const isFollowing = rollout?.isOfFleet === true;
+    const { steps, drained = [], deploy } = rollouts.beside ?? {};
     const ownKind = rollout?.isCatchUp === true ? 'catch-up' : 'change';
     return {
       ...{ host, dataDir, revision, isFollowing, target, subjects, backAgoMs, isAttempting, finished },
@@ -80,11 +81,12 @@ export class FleetFollower {
       returns: check && this.#options.returnsOf?.(target),
       stamp: fleet?.stamp ?? NO_STAMP,
       newer: fleet !== undefined && compareStamps(fleet.stamp, stamp) > 0 ? fleet : undefined,
-      busyWith: isUnderWay(rollout) && !isFollowing ? ownKind : undefined,
+      busyWith: (isUnderWay(rollout) && !isFollowing) || deploy !== undefined ? ownKind : undefined,
       verified: bare(verifiedOf(journal.record)),
       drift: driver().drift(target.components),
       restraints: { pauses, modes, ...(killSwitch && { killSwitch }) },
-      drained: rollout === undefined ? [] : drainedSubjects(rollout),
+      drained: [...(rollout === undefined ? [] : drainedSubjects(rollout)), ...drained],
+      restarting: steps,
       takesClosingSteps: true,
     };
   }

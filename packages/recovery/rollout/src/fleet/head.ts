@@ -24,9 +24,10 @@ export class Head {
   readonly controllerEpoch: number;
   counters: Counters = { term: 0, issued: 0, spread: 0 };
   readonly #store: StoreClient;
-  readonly #sign: Sign;
+  readonly #sign: Sign | undefined;
 
-  constructor(store: StoreClient, sign: Sign, controllerEpoch: number) {
+  /** @param sign undefined if the counters are kept only in memory */
+  constructor(store: StoreClient, sign: Sign | undefined, controllerEpoch: number) {
     this.#store = store;
     this.#sign = sign;
     this.controllerEpoch = controllerEpoch;
@@ -34,6 +35,7 @@ export class Head {
 
   /** Rejects when the store does not answer. */
   async read(): Promise<void> {
+    if (this.#sign === undefined) return;
     const found = await this.#store.get('_system', HEAD_KEY, CALL);
     const { term, issued, spread, mac } = Object(parseJson(found?.value ?? ''));
     if (this.#sign(textOf({ term, issued, spread })).includes(mac)) this.counters = { term, issued, spread };
@@ -44,13 +46,14 @@ export class Head {
     const before = textOf(this.counters);
     this.counters = { ...this.counters, ...raised };
     // A store that refuses writes must not keep a broken version running, so a read is proof enough.
-    if (textOf(this.counters) !== before && (await this.#write().catch(() => false))) return;
+    if (this.#sign !== undefined && textOf(this.counters) !== before && (await this.#write(this.#sign).catch(() => false)))
+      return;
     const controller = await this.#store.get('_system', CONTROLLER_KEY, CALL);
     if (controller?.createRevision !== this.controllerEpoch) throw new Error('another agent has become the controller');
   }
 
-  async #write(): Promise<boolean> {
-    const value = JSON.stringify({ ...this.counters, mac: this.#sign(textOf(this.counters))[0] });
+  async #write(sign: Sign): Promise<boolean> {
+    const value = JSON.stringify({ ...this.counters, mac: sign(textOf(this.counters))[0] });
     const when = [{ key: CONTROLLER_KEY, createRevision: this.controllerEpoch }];
     return (await this.#store.transact('_system', { when, writes: [{ kind: 'put', key: HEAD_KEY, value }] }, CALL)).committed;
   }

@@ -5,7 +5,7 @@ import type { SubjectStatus } from '@reknit/health';
 import type { Declaration, InstanceDrift, Share } from '../components.js';
 import type { ApplyAnswer, ApplyRequest, Input, Progress } from '../contract.js';
 import type { MachineStanding } from '../machine.js';
-import type { Change, FleetRecord, Stamp } from '../record.js';
+import type { Change, FleetRecord, Stamp, Step } from '../record.js';
 import type { Restraints } from '../restraint.js';
 
 export type WantedShare<Declared extends Declaration = Declaration> = Declared & Pick<Share, 'host' | 'isPartial'>;
@@ -93,6 +93,8 @@ export interface HostSurvey extends Omit<MachineStanding, 'hasEnded'> {
   readonly subjects: readonly SubjectStatus[];
   readonly restraints: Restraints;
   readonly drained: readonly string[];
+  /** The current steps of the restarts that it takes part in. */
+  readonly restarting?: readonly Step[] | undefined;
   /** A controller of 0.7.0 skips the closing steps of a host without this. */
   readonly takesClosingSteps: true;
 }

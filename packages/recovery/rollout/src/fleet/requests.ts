@@ -12,6 +12,8 @@ import { type Decision, decide, type Situation, wholeOf } from './whole.js';
 
 export interface Fleet extends Situation {
   readonly record: FleetRecord | undefined;
+  /** What the last revision has declared for all hosts. */
+  readonly deployed: Declaration | undefined;
   /** All hosts in the order of the file, each with the last that it has said of its declaration. */
   readonly reports: ReadonlyMap<string, DeclarationReport | undefined>;
 }
@@ -22,10 +24,10 @@ export const isBehind = ({ stamp }: HostSurvey, record: FleetRecord | undefined)
   record !== undefined && compareStamps(stamp, record.stamp) < 0;
 
 /** Returns what each host runs. For one that does not answer, that is what it was last meant to run. */
-export function presentShares({ hosts, reports, record }: Fleet, id: string): readonly Share[] {
+export function presentShares({ hosts, reports, deployed }: Fleet, id: string): readonly Share[] {
   return [...reports.keys()].flatMap((host) => {
     const verified = hosts.find((each) => each.host === host)?.verified;
-    return verified === undefined ? (shareOf(record?.declaration, host) ?? []) : [{ ...verified, host, id }];
+    return verified === undefined ? (shareOf(deployed, host) ?? []) : [{ ...verified, host, id }];
   });
 }
 
@@ -82,12 +84,14 @@ export function decideApply(fleet: Fleet, request: FleetApply, shares: readonly 
   return lostJob === undefined ? decision : refuse(lostJob);
 }
 
-/** The shares keep their ids, so every host keeps its declaration. */
+/** Every host keeps its declaration, because an order has no shares, and those of a revision keep their ids. */
 export function decideRestart(fleet: Fleet, request: RestartRequest): Decision {
   const busy = whyBusy(fleet.hosts);
   if (busy !== undefined) return refuse(busy);
   const present = presentRecord(fleet, '');
-  const declaration = { ...present.declaration, shares: fleet.record?.declaration.shares ?? [] };
+  const declaration = request.isOrder
+    ? { components: present.declaration.components.filter(({ name }) => name === request.component), pages: [], shares: [] }
+    : { ...present.declaration, shares: fleet.record?.declaration.shares ?? [] };
   return decide({ ...present, declaration }, { ...request, kind: 'restart' }, fleet);
 }
 

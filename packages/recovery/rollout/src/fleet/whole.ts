@@ -108,6 +108,7 @@ function numberedAbove(highest: number, { rollout, ...record }: RolloutRecord): 
 
 function viewOf({ declaration }: RolloutRecord, { rules, hosts, unseen = [] }: Situation): RolloutView {
   const status = { observer: '', since: 0, subjects: subjectsAmong(hosts), open: [], pauses: [], modes: [] };
+  const restarting = hosts.flatMap((each) => each.restarting ?? []);
   const onHostOnly = (): never => {
     throw new Error('only the host of an instance attempts its step');
   };
@@ -116,6 +117,7 @@ function viewOf({ declaration }: RolloutRecord, { rules, hosts, unseen = [] }: S
     soakMs: 0,
     rules,
     status: () => status,
+    beside: { steps: [...new Map(restarting.map((step) => [step.subject, step])).values()], drained: [] },
     instances: () => ({
       drift: (components) => driftAmong(hosts, declaration.components, components),
       // Each host has checked its share.

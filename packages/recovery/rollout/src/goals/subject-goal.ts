@@ -30,7 +30,7 @@ const UNPROBED_START_MS: Millis = 1000;
 /** The engine's default, for an agent that does not name its limit. */
 const START_WITHIN_MS: Millis = 120_000;
 /** A migration may take long, and only a declared limit says how long. */
-const JOB_WITHIN_MS: Millis = 3_600_000;
+export const JOB_WITHIN_MS: Millis = 3_600_000;
 /** Only a new copy of a large database takes longer. */
 const REJOIN_WITHIN_MS: Millis = 600_000;
 /** A new primary may refuse its first writes, until its proxy or a replica has found it. */

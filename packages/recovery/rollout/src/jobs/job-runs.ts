@@ -1,4 +1,4 @@
-// Records which version of each job begins, and tells the engine which starts are needless or would go backwards.
+// Records which version of each migration begins, and tells the engine which starts are needless or would go backwards.
 import type { Millis } from '@reknit/base';
 import type { PlacementControl } from '@reknit/fleet';
 import type { Journal, Policy, SpentJob, SubjectMemory } from '@reknit/model';
@@ -20,7 +20,7 @@ export interface SkippedJob {
   readonly runs: RunRecord | undefined;
 }
 
-/** Returns undefined for a component that is no longer declared. */
+/** Returns undefined unless the component is declared as a migration. */
 export type VersionOfJob = (component: string) => JobVersion | undefined;
 
 interface Host {
@@ -39,10 +39,12 @@ const SHARE_AGAIN_MS: Millis = 250;
 export class JobRuns {
   readonly #host: Host;
   readonly #versionOfJob: VersionOfJob | undefined;
+  readonly #onStart: ((subject: string, asker: Asker) => void) | undefined;
   /** The instances that the file of `reknit up` has changed. That is an order to run them, in whatever version. */
   #changed: Set<string> = new Set();
 
-  constructor(host: Host, versionOfJob: VersionOfJob | undefined) {
+  constructor(host: Host, versionOfJob: VersionOfJob | undefined, onStart?: (subject: string, asker: Asker) => void) {
+    this.#onStart = onStart;
     this.#host = host;
     this.#versionOfJob = versionOfJob;
   }
@@ -90,6 +92,7 @@ export class JobRuns {
   async noteStart(subject: string, asker: Asker, isCancelled: () => boolean): Promise<void> {
     const { places, runtime } = this.#host;
     const version = this.#versionOf(subject);
+    this.#onStart?.(subject, asker);
     const isOrdered = this.#changed.delete(subject) || asker !== 'engine';
     if (version === undefined || (!isOrdered && this.#isSuperseded(subject))) return;
     this.#keep(subject, withBegun(this.#newest(subject), version));

@@ -7,7 +7,7 @@ import type { ProcessIdentity } from '@reknit/runtime';
 import type { BaseFact } from '../../base-facts.js';
 import type { FailedClients } from '../../client-evidence.js';
 import type { ExitStatus, PastExit } from '../../facts.js';
-import { type Boot, type Incident, isClosed, isFinal, sameProcess } from '../../incident.js';
+import { type Boot, type Incident, isClosed, isFinal, isPlannedChange, sameProcess } from '../../incident.js';
 import type { KeptFiles } from '../../kept-files.js';
 import { further, isIncident } from '../../merge-incidents.js';
 import { withCodes } from '../../old-incidents.js';
@@ -263,6 +263,8 @@ export interface Memory {
 
 /** This machine keeps this many closed incidents of about 8 kB each. Older ones are only in the store. */
 const CLOSED_INCIDENTS_MAX = 100;
+/** So many of them may be orders that have gone as planned, even if failures are dropped for that. */
+const KEPT_ORDERS_MIN = 20;
 /** This is enough to explain the last hours, and takes about 40 kB. */
 const DECISIONS_MAX = 200;
 /** A human who has missed this many pages will read the list of incidents anyway. */
@@ -466,7 +468,10 @@ function rememberIncident(memory: Memory, incident: Incident): void {
   const known = memory.incidents.get(incident.id);
   memory.incidents.set(incident.id, known === undefined ? incident : further(incident, known));
   const closed = [...memory.incidents.values()].filter(isClosed);
-  for (const old of closed.slice(0, Math.max(0, closed.length - CLOSED_INCIDENTS_MAX))) {
+  if (closed.length <= CLOSED_INCIDENTS_MAX) return;
+  // The runs of an hourly job must not push out the failures.
+  const orders = closed.filter(isPlannedChange).slice(0, -KEPT_ORDERS_MIN);
+  for (const old of [...new Set([...orders, ...closed])].slice(0, closed.length - CLOSED_INCIDENTS_MAX)) {
     memory.incidents.delete(old.id);
     memory.published.delete(old.id);
   }
