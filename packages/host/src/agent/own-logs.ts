@@ -11,7 +11,8 @@ export function rotateOwnLogs({ dataDir, nodes }: AgentConfig, runtime: Runtime,
   return new LogRotator({
     runtime,
     logs: () => {
-      const { subjects } = engine.status();
+      // A status judges every subject, which is dear beside many of them.
+      const subjects = nodes.length === 0 ? [] : engine.status().subjects;
       const ofNodes = nodes.flatMap(({ name, logFile }) => {
         const pid = subjects.find(({ subject }) => subject === name)?.process?.pid;
         // The log of a node that is down stays as it is, because the diagnosis reads its last line.

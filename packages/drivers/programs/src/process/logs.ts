@@ -1,6 +1,7 @@
 // Manages the output files of all instances: their paths, where the current incarnation's output begins, and their
 // rotation.
 import { dirname, join } from 'node:path';
+import { attempt } from '@reknit/base';
 import type { TailPosition } from '@reknit/diagnosis';
 import type { ProcessInstance, Variables } from '@reknit/launch';
 import { readEnd, resolveAccount, UnsafePath } from '@reknit/linux';
@@ -113,9 +114,12 @@ export class Logs {
     const relays = this.#relays?.review(
       all.flatMap(({ instance, leader }) => (leader === undefined ? [] : [{ leader, ...this.#relayed(instance) }])),
     );
-    return all.map(({ instance, leader }) => {
+    return all.flatMap(({ instance, leader }) => {
       const { subject, log } = instance;
-      return { ...log, subject, path: this.fileOf(instance), pid: relays?.get(subject) ?? leader };
+      const [path, pid] = [this.fileOf(instance), relays?.get(subject) ?? leader];
+      // A look through the thread pool wakes the agent once for each file. Its own directory is safe to ask directly.
+      const end = pid === undefined && path !== log.file ? attempt(() => this.#options.platform.endOf(path)) : undefined;
+      return end !== undefined && end.offset <= log.bytesMax ? [] : { ...log, subject, path, pid };
     });
   }
 
