@@ -89,6 +89,11 @@ export class Examiner implements Examinations {
     for (const [subject, supervisor] of supervisors) defects.guard(subject, () => this.#followInTurn(supervisor));
   }
 
+  /** True from the first sign that it fails its probes or its clients, until it is well. */
+  isFollowing(supervisor: Supervisor): boolean {
+    return this.#failures.has(supervisor) || this.#awaitingTurn.has(supervisor);
+  }
+
   #followInTurn(supervisor: Supervisor): void {
     if (!this.#hasFailingProcess(supervisor) && this.#onlyClients(supervisor) === undefined) return this.follow(supervisor);
     if (this.#awaitingTurn.has(supervisor)) return;

@@ -12,6 +12,7 @@ import { ChangeWatch, type ChangeWatchOptions } from './change-watch.js';
 import { DropoutCounter } from './dropouts.js';
 import type { HealthOptions } from './options.js';
 import type { PageWatch } from './page-watch.js';
+import { Rest } from './rest.js';
 import { ShardWatch } from './shard-watch.js';
 import { StoreProbe } from './store-probe.js';
 import { maintenanceLeft, subjectReport, withBoundedFacts } from './subject-report.js';
@@ -39,6 +40,7 @@ export class HealthWatch {
   readonly #shards: ShardWatch | undefined;
   readonly #dropouts: DropoutCounter = new DropoutCounter();
   readonly #changes: ChangeWatch;
+  readonly #rest: Rest = new Rest();
   readonly #beganAt: Millis;
   #timer: Timer | undefined;
   /** The report from before the supervisors were released. The other hosts get it when this agent leaves. */
@@ -59,15 +61,8 @@ export class HealthWatch {
   }
 
   begin(): void {
-    this.#probe.readIfDue();
-    this.#shards?.lookIfDue();
-    this.#dropouts.look(this.#options.fleet?.hosts() ?? [], this.#options.host.runtime.clock.now());
-    const evidence = this.evidence();
-    const conditions = this.#options.pages.review(evidence);
-    this.#changes.review(evidence, conditions);
-    // A warning about the machine may last for weeks, and its page is in no hurry.
-    const isWell = conditions.every((each) => each.state === 'ok' || isOfMachine(each));
     const { runtime, settings } = this.#options.host;
+    const isWell = this.#rest.lasts(runtime.clock.now(), () => this.#marksOfCalm()) || this.#review();
     const calmMs = Math.max(this.#onlyWatches ? WATCHING_EVERY_MS : REVIEW_EVERY_MS, settings.probeEveryMs);
     // A watch may show a broken service for weeks, so it keeps its slow pace then too.
     this.#timer = runtime.clock.after(isWell || calmMs > REVIEW_EVERY_MS ? calmMs : URGENT_EVERY_MS, () => this.begin());
@@ -115,6 +110,32 @@ export class HealthWatch {
 
   report(): HostReport {
     return this.#last ?? this.#options.host.readOnly(() => this.#gather());
+  }
+
+  /** Returns whether all is well. */
+  #review(): boolean {
+    const { host, fleet, pages } = this.#options;
+    const now = host.runtime.clock.now();
+    this.#probe.readIfDue();
+    this.#shards?.lookIfDue();
+    this.#dropouts.look(fleet?.hosts() ?? [], now);
+    const evidence = this.evidence();
+    const conditions = pages.review(evidence);
+    this.#changes.review(evidence, conditions);
+    // A warning about the machine may last for weeks, and its page is in no hurry.
+    const isWell = conditions.every((each) => each.state === 'ok' || isOfMachine(each));
+    this.#rest.begin(now, isWell ? this.#marksOfCalm() : undefined);
+    return isWell;
+  }
+
+  /** Returns undefined unless this is a watch without scheduled jobs, in which nothing fails and no change is being judged. */
+  #marksOfCalm(): readonly unknown[] | undefined {
+    const { host, executor, rollout, firstLook, schedules } = this.#options;
+    if (!this.#onlyWatches || firstLook?.isPending()) return undefined;
+    if ((this.#changes.report() ?? schedules?.report()) !== undefined) return undefined;
+    const supervisors = [...host.supervisors.values()];
+    if (supervisors.some((each) => executor.examiner.isFollowing(each))) return undefined;
+    return [rollout?.(), ...supervisors.flatMap(({ state, incident }) => [state, incident])];
   }
 
   get #onlyWatches(): boolean {
