@@ -46,6 +46,7 @@ function mountsWithoutProcess(
   last: readonly Mount[] | undefined,
 ): readonly Mount[] {
   const own = readMounts();
+  if (kind === 'unit' && last === undefined) return own;
   const lasting = (last ?? []).map(({ root: _, ...mount }) => mount);
   const sourced = lent.map(({ source, target }): Mount => {
     const seen = lasting.find(({ path }) => path === target);

@@ -95,7 +95,8 @@ export class Examiner implements Examinations {
   }
 
   #followInTurn(supervisor: Supervisor): void {
-    if (!this.#hasFailingProcess(supervisor) && this.#onlyClients(supervisor) === undefined) return this.follow(supervisor);
+    const isWell = !this.#hasFailingProcess(supervisor) && this.#onlyClients(supervisor) === undefined;
+    if (isWell) return this.#failures.has(supervisor) ? this.follow(supervisor) : undefined;
     if (this.#awaitingTurn.has(supervisor)) return;
     this.#awaitingTurn.add(supervisor);
     this.#host.pace(supervisor.subject, () => {

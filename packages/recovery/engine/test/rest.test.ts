@@ -7,7 +7,7 @@ test('a rest lasts for a few seconds while no mark is replaced', () => {
   const rest = new Rest();
   expect(rest.lasts(0, () => [])).toBe(false);
   rest.begin(1000, [living, undefined]);
-  expect([4000, 7000, 10_000].map((now) => rest.lasts(now, () => [living, undefined]))).toEqual([true, true, false]);
+  expect([4000, 10_000, 13_000].map((now) => rest.lasts(now, () => [living, undefined]))).toEqual([true, true, false]);
 });
 
 test.each([

@@ -29,11 +29,21 @@ const ROOT: Mount = { path: '/', isReadOnly: false, lane: LOCAL };
 export const isBelow = (path: string, directory: string): boolean => directory === '/' || `${path}/`.startsWith(`${directory}/`);
 export const isKernelPath = (path: string): boolean => /^\/(?:proc|sys|dev(?!\/shm))(?:\/|$)|^\/(?:memfd:|SYSV)/.test(path);
 
-/** See proc_pid_mountinfo(5). The longest path comes first, and of two mounts on one path only the upper one. */
+/** The agent's own table is read for each of its services, and seldom changes. */
+let own: { readonly table: string; readonly mounts: readonly Mount[] } | undefined;
+
+/** The longest path comes first, and of two mounts on one path only the upper one. */
 export function readMounts(pid?: number): readonly Mount[] {
-  const seenFrom = pid === undefined ? {} : { root: `/proc/${pid}/root` };
+  const table = readText(`/proc/${pid ?? 'self'}/mountinfo`);
+  if (pid !== undefined) return mountsIn(table, { root: `/proc/${pid}/root` });
+  if (own?.table !== table) own = { table, mounts: mountsIn(table, {}) };
+  return own.mounts;
+}
+
+/** See proc_pid_mountinfo(5). */
+function mountsIn(table: string, seenFrom: Pick<Mount, 'root'>): readonly Mount[] {
   const mounts = new Map<string, Mount>();
-  for (const line of readText(`/proc/${pid ?? 'self'}/mountinfo`).split('\n')) {
+  for (const line of table.split('\n')) {
     const [[, , device, , point, options] = [], [type = '', , superOptions] = []] = line
       .split(' - ')
       .map((part) => part.split(' '));

@@ -130,8 +130,8 @@ export class HealthWatch {
 
   /** Returns undefined unless this is a watch without scheduled jobs, in which nothing fails and no change is being judged. */
   #marksOfCalm(): readonly unknown[] | undefined {
-    const { host, executor, rollout, firstLook, schedules } = this.#options;
-    if (!this.#onlyWatches || firstLook?.isPending()) return undefined;
+    const { host, executor, rollout, firstLook, schedules, pages } = this.#options;
+    if (!this.#onlyWatches || (pages.delivery.hasChannels && firstLook?.isPending())) return undefined;
     if ((this.#changes.report() ?? schedules?.report()) !== undefined) return undefined;
     const supervisors = [...host.supervisors.values()];
     if (supervisors.some((each) => executor.examiner.isFollowing(each))) return undefined;

@@ -2,7 +2,7 @@
 import type { Millis } from '@reknit/base';
 
 /** What comes about by time alone, such as an overdue timer or a full disk, is seen within this time. */
-const REST_MS: Millis = 8500;
+const REST_MS: Millis = 11_500;
 
 export class Rest {
   #begun: { readonly at: Millis; readonly marks: readonly unknown[] } | undefined;
