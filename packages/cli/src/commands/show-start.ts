@@ -15,6 +15,7 @@ import {
 import { addressOf, instanceRows, instanceTable } from '../output/components.js';
 import { note, printEvent } from '../output/events.js';
 import { jsonLine } from '../output/json.js';
+import { scheduledLines } from '../output/schedules.js';
 import { summaryLines } from '../output/start-summary.js';
 import type { Terminal } from '../output/terminal.js';
 import { nodeRows, nodeTable } from './member-table.js';
@@ -92,6 +93,7 @@ export async function showReady(cluster: SupervisedCluster, agent: Found, goal: 
       ? []
       : instanceTable(terminal.paint, instances, readAgentConfig(cluster.dataDir)?.components, status),
     isDetached === true ? goalLines(terminal, cluster, goal, status) : [],
+    scheduledLines(terminal.paint, readAgentConfig(cluster.dataDir)?.components ?? []),
   ];
   for (const block of blocks.filter((lines) => lines.length > 0)) for (const line of [...block, '']) terminal.line(line);
   const runs = members.find(({ replica }) => replica !== undefined)?.replica?.protocol;

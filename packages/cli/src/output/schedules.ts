@@ -1,5 +1,6 @@
-// The table of scheduled jobs in `reknit status`.
+// Scheduled jobs in `reknit status` and `reknit up`.
 import type { HealthCondition, ScheduleFigures } from '@reknit/health';
+import type { ProcessComponent } from '@reknit/kinds';
 import { describeAge, describeMoment, type Run } from '@reknit/model';
 import type { Paint } from './sanitize.js';
 import { titledTable } from './table.js';
@@ -36,3 +37,9 @@ export function scheduleTable(paint: Paint, conditions: readonly HealthCondition
   });
   return rows.length === 0 ? [] : titledTable(paint, ['job', 'schedule', 'last run', 'next run', ''], rows);
 }
+
+/** A start runs none of them, so it only says when they will run. */
+export const scheduledLines = (paint: Paint, components: readonly ProcessComponent[]): readonly string[] =>
+  components.flatMap(({ name, schedule }) =>
+    schedule === undefined ? [] : `  ${paint.dim('–')} ${paint.bold(name)}  runs at ${schedule.cron} ${schedule.timeZone}`,
+  );

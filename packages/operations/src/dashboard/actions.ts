@@ -16,7 +16,7 @@ import { failureOfChange } from '../cluster/deploy/rollout-client.js';
 import { deploymentIn } from '../cluster/deployment/deployment.js';
 import type { FoundCluster } from '../cluster/deployment/find-cluster.js';
 import { pauseAfter } from '../cluster/fleet/fleet-commands.js';
-import { runJob } from '../cluster/orders/jobs.js';
+import { runJob } from '../cluster/fleet/jobs.js';
 import { approvePlan, followOrder, giveOrder, type OrderResult } from '../cluster/orders/orders.js';
 import { OperationError } from '../common/operation-error.js';
 import { causeFault, FAULTS } from './demo-faults.js';

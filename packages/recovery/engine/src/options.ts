@@ -1,12 +1,12 @@
+import type { ClockReading } from '@reknit/diagnosis';
 import type { MoveOptions, StopGuardOptions, UpstreamsOptions } from '@reknit/fleet';
 import type { PageChannel } from '@reknit/health';
 import type { DeployedRelease, Driver, FencingWatchdog, Journal, StoreClient } from '@reknit/model';
 import type { Asker, KillSwitchReader } from '@reknit/repair';
-import type { Rollout, VersionOfJob } from '@reknit/rollout';
+import type { Rollout, SchedulerPorts, VersionOfJob } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type { EngineEvent } from './events.js';
 import type { ReplicationOptions } from './roles/options.js';
-import type { ScheduleOptions } from './schedules.js';
 import type { EngineSettings } from './settings.js';
 import type { Effect, Input, State } from './supervisor/contract.js';
 import type { HealthOptions } from './watch/options.js';
@@ -18,6 +18,11 @@ export interface StepTrace {
   readonly effects: readonly Effect[];
   /** The state after the step. */
   readonly state: State['kind'];
+}
+
+interface ScheduleOptions extends Pick<SchedulerPorts, 'directory' | 'book' | 'driver' | 'watchdogOf' | 'onRemoved'> {
+  /** The clocks of the other hosts. */
+  readonly clocks: () => readonly ClockReading[];
 }
 
 export interface EngineOptions {

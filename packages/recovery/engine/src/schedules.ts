@@ -1,19 +1,13 @@
 // Connects the scheduler to the rest of the agent: the store, the pauses, the deploys, the health of dependencies, and the pages.
 import { type Millis, speaks } from '@reknit/base';
 import { type Said, said, say } from '@reknit/base/codes';
-import type { ClockReading } from '@reknit/diagnosis';
 import { conditionId, deriveConditions, type HealthEvidence, isInMaintenance, isReporting } from '@reknit/health';
 import { subjectOfRuns } from '@reknit/model';
 import { DEFAULT_POLICY, whyNot } from '@reknit/repair';
-import { type DeclaredJob, isUnderWay, Scheduler, type SchedulerPorts } from '@reknit/rollout';
+import { type DeclaredJob, isUnderWay, Scheduler } from '@reknit/rollout';
 import type { HostContext } from './host-context.js';
 import type { EngineOptions } from './options.js';
 import { maintenanceLeft } from './watch/subject-report.js';
-
-export interface ScheduleOptions extends Pick<SchedulerPorts, 'directory' | 'book' | 'driver' | 'watchdogOf' | 'onRemoved'> {
-  /** The clocks of the other hosts. */
-  readonly clocks: () => readonly ClockReading[];
-}
 
 /** By then the other hosts have reported their clocks, their pauses and their deploys. */
 const HEARD_WITHIN_MS: Millis = 5000;

@@ -3,7 +3,7 @@
 // A job that runs in every hour follows real time through a change of summer time. Any other job has times of the day, and each of
 // those is due once: at its first occurrence if the clock shows it twice, and at the end of the gap if the clock skips it. Croner
 // would double or skip `0 */2 * * *`, so it counts those jobs in local time, and this file places the result.
-import { attempt, messageOf } from '@reknit/base';
+import { attempt, isoTime, messageOf } from '@reknit/base';
 import { Cron, CronPattern } from 'croner';
 import type { NextDue, Schedule } from './schedule.js';
 
@@ -23,8 +23,7 @@ export function dueTimesOf({ cron, timeZone }: Pick<Schedule, 'cron' | 'timeZone
   const pattern = patternOf(cron);
   const counting = (zone: { timezone: string } | { utcOffset: 0 }): NextDue => {
     const times = new Cron(pattern, { ...SYNTAX, ...zone });
-    // biome-ignore lint/style/noRestrictedGlobals: it only wraps the given time
-    return (after) => times.nextRun(new Date(after))?.getTime() ?? Number.POSITIVE_INFINITY;
+    return (after) => times.nextRun(isoTime(Math.max(0, after)))?.getTime() ?? Number.POSITIVE_INFINITY;
   };
   if (timeZone === 'UTC') return counting({ utcOffset: 0 });
   if (new CronPattern(pattern, undefined, SYNTAX).hour.every(Boolean)) return counting({ timezone: timeZone });

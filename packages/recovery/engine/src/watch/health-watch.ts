@@ -122,8 +122,8 @@ export class HealthWatch {
     const evidence = this.evidence();
     const conditions = pages.review(evidence);
     this.#changes.review(evidence, conditions);
-    // A warning about the machine may last for weeks, and its page is in no hurry.
-    const isWell = conditions.every((each) => each.state === 'ok' || isOfMachine(each));
+    // A warning about the machine or a scheduled job may last for weeks, and its page is in no hurry.
+    const isWell = conditions.every((each) => each.state === 'ok' || each.kind === 'schedule' || isOfMachine(each));
     this.#rest.begin(now, isWell ? this.#marksOfCalm() : undefined);
     return isWell;
   }

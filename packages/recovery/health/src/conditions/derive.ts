@@ -52,9 +52,10 @@ export function localEvidence(evidence: HealthEvidence): HealthEvidence {
       const subjects = report.subjects.filter((each) => !isElsewhere(each) || each.problem?.next !== undefined);
       // The primary of a database may be on another host.
       const replicas = report.replicas?.filter(({ name, subject }) => name === subject);
+      const schedules = report.schedules?.filter(({ isOwnRecord }) => isOwnRecord);
       return {
         ...host,
-        report: { ...report, subjects, replicas, backup: report.backup?.runsHere === true ? report.backup : undefined },
+        report: { ...report, subjects, replicas, schedules, backup: report.backup?.runsHere === true ? report.backup : undefined },
       };
     });
   return { ...evidence, hosts };

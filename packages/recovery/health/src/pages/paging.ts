@@ -36,6 +36,9 @@ const GRACE_MS: Readonly<Record<Exclude<ConditionKind, MachineKind>, Millis>> = 
 /** Nothing repairs a timer or its job, so this only waits for whoever is just editing or restarting one. */
 const BACKGROUND_GRACE_MS: Millis = 30_000;
 
+/** The outcome of a run is final. This only lets an agent that has just started hear whether another host has paged it. */
+const RUN_GRACE_MS: Millis = 3000;
+
 /** The backup of a database has tried several times by then. That of the store opens incidents of its own. */
 const BACKUP_PROBLEM_GRACE_MS: Millis = 45_000;
 
@@ -197,8 +200,8 @@ function graceOf(condition: HealthCondition): Millis {
   if (kind === 'disk' || kind === 'tls' || kind === 'memory') return graceOfMachine(condition);
   // Each write that the primary takes meanwhile makes the choice between the copies dearer.
   if (roles?.some(({ isKept }) => isKept)) return OUTAGE_GRACE_MS;
-  // The outcome of a run is final, and nothing repairs it.
-  if (keepsCrashing || (kind === 'schedule' && condition.state === 'degraded')) return 0;
+  if (keepsCrashing) return 0;
+  if (kind === 'schedule' && condition.state === 'degraded') return RUN_GRACE_MS;
   // An installation may enable a service minutes before it starts it.
   if (isBackground && !means(reasonIn(condition), 'owner.never-started')) return BACKGROUND_GRACE_MS;
   // A fall-back does not end by itself.

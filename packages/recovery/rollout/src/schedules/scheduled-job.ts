@@ -329,7 +329,9 @@ export class ScheduledJob {
     const known = this.#ledger.record;
     const record = this.#own?.ended === undefined ? known : withEnd(known, job, this.#own.ended);
     const isUnread = this.#ports.runtime.clock.now() - this.#readAt > UNCONFIRMED_AFTER_MS;
-    const isUnconfirmed = sharing && isUnread && (record === known || this.#own?.ended?.problem === undefined);
+    // What a new agent has found of an earlier run, the other hosts may have settled long ago.
+    const hasNews = record !== known && this.#own?.ended?.problem !== undefined && Number.isFinite(this.#readAt);
+    const isUnconfirmed = sharing && isUnread && !hasNews;
     // Before the first round a miss is only about to be recorded.
     const missedAt = (this.#failure ?? heldBy) && firstMissed(record, job, wall);
     const missed = missedAt === undefined ? undefined : sayMissed(job, missedAt, this.#failure ?? heldBy);

@@ -3,7 +3,7 @@ import { say } from '@reknit/base/codes';
 import type { Schedule } from '@reknit/model';
 import { createWorld } from '@reknit/runtime/simulated';
 import { expect, test } from 'vitest';
-import { advance, Fleet, type FleetOptions } from '../../src/schedule/fleet.js';
+import { advance, Fleet, type FleetOptions } from '../../../src/schedule/fleet.js';
 
 const MINUTE = 60_000;
 
@@ -121,6 +121,19 @@ test.each([
   await until(22);
   expect(runs()).toEqual(expected);
   expect(headlines().slice(1)).toEqual(['resolved: the job report is healthy again']);
+});
+
+test('a host that returns does not page its lost run again', async () => {
+  const { fleet, a, until, headlines } = open(THREE);
+  await until(10.5);
+  a.losePower();
+  await until(22);
+  fleet.isolated.add(a);
+  a.startAgent();
+  await until(23);
+  fleet.isolated.clear();
+  await until(25);
+  expect(headlines()).toHaveLength(2);
 });
 
 test('a run by hand is refused beside another, and needs force beside that of a lost host', async () => {
