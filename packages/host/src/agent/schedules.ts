@@ -4,6 +4,7 @@ import type { Engine } from '@reknit/engine';
 import type { ProcessComponent } from '@reknit/kinds';
 import { asRunnable } from '@reknit/kinds';
 import { scheduledJobOf } from '@reknit/model';
+import { dueTimesOf } from '@reknit/model/cron';
 import type { ComponentDriver } from '@reknit/programs';
 import type { Component, DeclaredJob } from '@reknit/rollout';
 import { agentDirectory } from './agent-files.js';
@@ -12,7 +13,7 @@ export const schedulesDirectory = (dataDir: string): string => join(agentDirecto
 
 export const scheduledAmong = (components: readonly ProcessComponent[]): readonly DeclaredJob[] =>
   components.flatMap(({ name, schedule, policy: { hosts = [], dependsOn, whenCutOff } }) =>
-    schedule === undefined ? [] : { name, schedule, hosts, dependsOn, mayOverlap: whenCutOff === 'run' },
+    schedule === undefined ? [] : { name, schedule, nextDue: dueTimesOf(schedule), hosts, dependsOn, mayOverlap: whenCutOff === 'run' },
   );
 
 /** Returns why this fleet cannot take these components yet. An older agent would accept a schedule, and never run it. */

@@ -5,6 +5,7 @@ import { isClockWrong, isPagedAmong } from '@reknit/engine';
 import type { Alarm, HostEvidence, HostReport, PagerInput } from '@reknit/health';
 import { BLANK_PAGER_MEMORY, decidePages, deriveConditions } from '@reknit/health';
 import { type ExitStatus, type HumanPage, type KeyValue, type ProcessEnd, type Run, RunBook, StoreError } from '@reknit/model';
+import { dueTimesOf } from '@reknit/model/cron';
 import { type DeclaredJob, Scheduler, type SchedulerPorts } from '@reknit/rollout';
 import type { Runtime } from '@reknit/runtime';
 import type { Machine, Prng, World } from '@reknit/runtime/simulated';
@@ -20,9 +21,11 @@ export interface Process {
   tell?: ((exit: ExitStatus) => void) | undefined;
 }
 
+type Job = Omit<DeclaredJob, 'nextDue'>;
+
 export interface FleetOptions {
   readonly hosts: readonly string[];
-  readonly job: DeclaredJob;
+  readonly job: Job;
   /** Returns how long the next run takes, and how it ends. */
   readonly program: () => { readonly ms: Millis; readonly code: number };
   /** Changes what each scheduler is given, to break it. */
@@ -56,7 +59,7 @@ export class Fleet {
   /** The share of the store's calls that take effect late or whose answer is lost. */
   flakiness = 0;
   stored: KeyValue | undefined;
-  job: DeclaredJob;
+  job: Job;
 
   constructor(world: World, options: FleetOptions) {
     this.world = world;
@@ -109,13 +112,19 @@ export class Host {
     this.#heard = new Map();
     this.#alarms = [];
     this.scheduler = new Scheduler(adapt(this.#portsOf(runtime)));
-    this.scheduler.declare([this.#fleet.job]);
+    this.declare();
     let memory = BLANK_PAGER_MEMORY;
     const review = (): void => {
       runtime.clock.after(REVIEW_EVERY_MS, review);
       memory = this.#review(runtime, memory);
     };
     runtime.clock.after(this.#fleet.prng.next() * REVIEW_EVERY_MS, review);
+  }
+
+  /** Gives the scheduler the fleet's present job, if that is for this host. */
+  declare(): void {
+    const { job } = this.#fleet;
+    this.scheduler?.declare(job.hosts.includes(this.name) ? [{ ...job, nextDue: dueTimesOf(job.schedule) }] : []);
   }
 
   /** The job's process and the watchdog go on. */

@@ -1,12 +1,14 @@
 // What the scheduler needs of its agent.
 import type { Millis } from '@reknit/base';
 import type { Said } from '@reknit/base/codes';
-import type { CompleteDriver, FencingWatchdog, RunBook, Schedule, StoreClient } from '@reknit/model';
+import type { CompleteDriver, FencingWatchdog, NextDue, RunBook, Schedule, StoreClient } from '@reknit/model';
 import type { Runtime } from '@reknit/runtime';
 
 export interface DeclaredJob {
   readonly name: string;
   readonly schedule: Schedule;
+  /** The caller makes it from the schedule, so that the engine needs no library for that. */
+  readonly nextDue: NextDue;
   /** The hosts that may run it, the preferred one first. It is empty outside a fleet. */
   readonly hosts: readonly string[];
   readonly dependsOn: readonly string[];

@@ -9,7 +9,6 @@ import {
   type ScheduleReport,
   subjectOfRuns,
 } from '@reknit/model';
-import { dueTimesOf } from '@reknit/model/cron';
 import { sleep, type Timer } from '@reknit/runtime';
 import { Ledger } from './ledger.js';
 import type { Decision, Job, RunOrder, View } from './machine.js';
@@ -147,9 +146,9 @@ export class ScheduledJob {
   }
 
   #takeTiming(): NextDue {
-    const { schedule } = this.#declared;
+    const { schedule, nextDue } = this.#declared;
     this.#ledger.useTiming(`${schedule.cron} ${schedule.timeZone}`, this.#wall());
-    return remembering(dueTimesOf(schedule));
+    return remembering(nextDue);
   }
 
   #wall(): number {

@@ -20,7 +20,7 @@ function open(hosts: readonly string[], settings: Partial<Schedule> = {}, option
     headlines: () => fleet.pages.map(({ page }) => page.text.split('\n')[0]),
     declare(change: Partial<typeof job>): void {
       fleet.job = { ...job, ...change };
-      for (const { scheduler, name } of fleet.hosts) scheduler?.declare(fleet.job.hosts.includes(name) ? [fleet.job] : []);
+      for (const host of fleet.hosts) host.declare();
     },
   };
 }
