@@ -85,3 +85,51 @@ test("a peer of which the program only warns is not blamed while it raises anoth
   const facts = { ...FAILING, errors: [...warned, ...raised], peers };
   expect([findRootCause(facts)?.summary, outlookOf(facts).calls[0]?.sign]).toEqual(['a dependency answers with errors', 'tolerated']);
 });
+
+const APACHE = '[proxy_fcgi:error] [pid 403:tid 435] [client 10.0.0.100:43886]';
+const DENIED = `${APACHE} AH01071: Got error 'PHP message: PDOException: [1045] Access denied for user', referer: http://example.org/`;
+
+test("neither the visitor nor the referrer in Apache's error is taken for the server", () => {
+  expect(causeOf({ errors: logged(DENIED) })?.summary).toBe('in the application behind it: a MySQL server rejects its credentials');
+});
+
+test('an error that ceased well before its clients began to fail names no cause', () => {
+  const causeAfter = (lastAt: number) => causeOf({ errors: logged(DENIED, lastAt), probe: undefined, unserved: 'error' })?.name;
+  expect([causeAfter(NOW - 5000), causeAfter(NOW - 40_000)]).toEqual(['credentials-rejected', 'new-error']);
+});
+
+test('a missing socket is a server that is down, and not a file to restore', () => {
+  const path = '/run/php/fpm.sock';
+  const errors = logged(`[proxy:error] (2)No such file or directory: AH02454: FCGI: attempt to connect to Unix domain socket ${path} (*:80) failed`);
+  const paths = [{ named: path, path, isOwn: false, exists: false, mount: '/run' }];
+  expect(causeOf({ errors, paths })?.summary).toBe(`its dependency at ${path} is down or unreachable`);
+});
+
+test('an error at a line of a configuration file is about that file', () => {
+  const errors = logged('AH00526: Syntax error on line 1 of /etc/apache2/x.conf:');
+  expect(causeOf({ errors, state: 'exited', exit: { code: 1 } })?.name).toBe('bad-configuration');
+});
+
+test('a web server that has only started more workers is neither blocked nor in a deadlock', () => {
+  const causeWith = (waits: object) => {
+    const process = { runningShare: 0, runnableShare: 0, isThrottled: false, waits, usualWaits: { pipe: 2, lock: 50, events: 3 } };
+    return causeOf({ process, programs: ['apache2'], probe: { outcome: 'silent', detail: '' } })?.name;
+  };
+  expect([causeWith({ pipe: 3, lock: 55, events: 24 }), causeWith({ pipe: 30, lock: 22, events: 3 })]).toEqual([undefined, 'blocked-call']);
+});
+
+test('a server that holds its requests up outranks the load of the host', () => {
+  const process = { runningShare: 0, runnableShare: 1, isThrottled: false, waits: { running: 1 } };
+  const waiting = { servers: [{ address: '10.0.0.9:443', connections: 2, waitedMs: 26_000 }], holders: [] };
+  expect(causeOf({ process, waiting, probe: { outcome: 'silent', detail: '' } })?.name).toBe('dependency-slow');
+});
+
+test('of two closed paths in an error, the one whose mode has just changed is the cause', () => {
+  const errors = logged("[core:error] (13)Permission denied: access to /index.htm denied (filesystem path '/var/www/index.htm')");
+  const closed = (named: string, path: string, changedAt: number) => ({
+    ...{ named, path: named, isOwn: false, exists: false, mount: '/' },
+    denied: { path, to: 'enter', user: 33, owner: 0, mode: '0700', changedAt } as const,
+  });
+  const paths = [closed('/index.htm', '/', 0), closed('/var/www/index.htm', '/var/www', NOW - 5000)];
+  expect(causeOf({ errors, paths })?.summary).toBe('it has no permission to enter /var/www');
+});

@@ -6,7 +6,7 @@ import type { CauseEvidence, ReportedCause, RootCause } from '@reknit/model';
 import { describeExit } from '@reknit/model';
 import { databaseConnections, databaseLock, schemaMismatch, writesRefused } from './catalogue/databases.js';
 import { badConfiguration, configFilesIn, isBug, missingVariable, newError, wrongRuntime } from './catalogue/deployment.js';
-import { busyLoop, cpuStarved, deadlock, signalled, wasKilled } from './catalogue/execution.js';
+import { busyLoop, cpuStarved, deadlock, STARVED_SHARE_MAX, signalled, wasKilled } from './catalogue/execution.js';
 import { busiestClientIn, overloaded } from './catalogue/host.js';
 import { ANSWERS_BADLY, credentialsRejected, dependencyDown, dependencySlow, UNREACHABLE } from './catalogue/network.js';
 import { descriptorsExhausted, poolExhausted } from './catalogue/resources.js';
@@ -78,8 +78,6 @@ export function findBest(collected: CauseFacts): Candidate | undefined {
 
 /** These say nothing about what the program does next. */
 const NOT_HELD: readonly CauseEntry[] = [newError, signalled];
-/** A process that gets this share of a processor, or less, is ready to run all the time whatever it does. */
-const STARVED_SHARE_MAX = 0.1;
 
 /** Only better evidence replaces a cause. The load of a host comes and goes, and may be an effect of the failure. */
 function yieldsToHeld(all: readonly Candidate[], { entry, finding, error }: Candidate, facts: CauseFacts): boolean {

@@ -275,6 +275,7 @@ const SETTING = anyOf(
   /(?:invalid|bad|malformed|unknown|unrecognized|unsupported|illegal|duplicate) (?:\w+ )?(?:config|setting|directive|option|keyword|flag|parameter|arguments)/,
   /(?:error|fail\w{0,3}|cannot|can't|unable|could not)\b.{0,40}\b(?:config|configuration|settings)\b|config(?:uration|parser)?[ .]?(?:file )?\w{0,24}(?:error|exception|invalid)/,
   /\.(?:conf|cfg|cnf|ini|toml|ya?ml|properties)\b["']?(?::|,? line:? )\d|flag provided but not defined|ImproperlyConfigured|cannot assign requested address|EADDRNOTAVAIL/,
+  /\bline \d{1,6} (?:of|in) \S{1,300}\.(?:conf|cfg|cnf|ini|toml|ya?ml|properties)\b/,
   /configuration file \S{1,300} contains errors|could not load \S{1,300}\.conf\b|unknown variable '[\w-]{1,80}=/,
 );
 export const PARSING: RegExp = anyOf(

@@ -2,7 +2,8 @@
 import { type Message, say } from '@reknit/base/codes';
 import { blameProcess, type CauseEntry, isSeenSilent, isSilent, system } from '../cause-entry.js';
 import type { CauseFacts, ProcessFacts, ThreadWait } from '../facts.js';
-import { isAwaited } from '../waiting.js';
+import { protocolOf } from '../protocols.js';
+import { isAwaited, stalledServer } from '../waiting.js';
 import { cpuUserIn, pressureOn } from './host.js';
 
 const FAULT_SIGNALS: Readonly<Record<string, Message>> = {
@@ -80,12 +81,26 @@ export const signalled: CauseEntry = {
   },
 };
 
+/** A process that gets this share of a processor, or less, is ready to run all the time whatever it does. */
+export const STARVED_SHARE_MAX = 0.1;
+
 const percent = (share: number): string => `${Math.min(100, Math.round(share * 100))} %`;
 const isBusy = ({ runnableShare }: ProcessFacts): boolean => runnableShare > 0.9;
 const isIdle = ({ runnableShare }: ProcessFacts): boolean => runnableShare <= 0.5;
 const hungProcess = (facts: CauseFacts): ProcessFacts | undefined => (isSilent(facts) ? facts.process : undefined);
 const moreThanUsual = ({ waits, usualWaits = waits }: ProcessFacts, wait: ThreadWait): number =>
   (waits[wait] ?? 0) - (usualWaits[wait] ?? 0);
+
+/** A server that starts more workers has more threads of every kind. */
+function hasGrownAlike({ waits, usualWaits = waits }: ProcessFacts, wait: ThreadWait): boolean {
+  const [all, usual] = [waits, usualWaits].map((each) => Object.values(each).reduce((sum, count) => sum + count, 0));
+  return (waits[wait] ?? 0) <= Math.round(((usualWaits[wait] ?? 0) * all!) / Math.max(1, usual!));
+}
+
+/** What waits on a Unix socket is not measured, and a web server mostly waits for the application behind it. */
+const mayWaitUnseen = ({ traffic, dependencies, programs }: CauseFacts): boolean =>
+  protocolOf({ programs, addresses: [] }) === 'HTTP' ||
+  [...(traffic?.declared ?? []), ...dependencies.flatMap(({ relation, addresses }) => (relation === 'self' ? [] : addresses))].some((address) => address.startsWith('/'));
 
 export const cpuStarved: CauseEntry = {
   name: 'cpu-starved',
@@ -95,10 +110,12 @@ export const cpuStarved: CauseEntry = {
   fromState(facts) {
     const process = hungProcess(facts);
     if (process === undefined || !isBusy(process)) return undefined;
+    // Processor time would not bring the answer that it waits for.
+    if (stalledServer(facts) !== undefined) return undefined;
     const rival = process.isThrottled ? undefined : facts.host?.cpuUser;
     // A loop of its own would get a fair share of the processors.
     const isCrowdedOut = (rival?.amount ?? 0) >= 10 * process.runningShare;
-    if (process.runningShare > (process.isThrottled ? 0.25 : isCrowdedOut ? 0.1 : 0.02)) return undefined;
+    if (process.runningShare > (process.isThrottled ? 0.25 : isCrowdedOut ? STARVED_SHARE_MAX : 0.02)) return undefined;
     return {
       summary: process.isThrottled ? say('cause.cpu-starved.throttled') : say('cause.cpu-starved'),
       support: 'observed',
@@ -130,6 +147,7 @@ export const busyLoop: CauseEntry = {
   fromState(facts) {
     const process = hungProcess(facts);
     if (process === undefined || !isBusy(process)) return undefined;
+    if (process.runningShare <= STARVED_SHARE_MAX && stalledServer(facts) !== undefined) return undefined;
     // It has begun to take the connections that have waited during its start.
     if (facts.state === 'starting' && facts.clients?.makesProgress) return undefined;
     return {
@@ -157,7 +175,7 @@ export const blockedCall: CauseEntry = {
   meaning: 'The program hangs on a pipe or a child process.',
   fromState(facts) {
     const process = hungProcess(facts);
-    const wait = process && (['pipe', 'child'] as const).find((each) => moreThanUsual(process, each) > 0);
+    const wait = process && (['pipe', 'child'] as const).find((each) => moreThanUsual(process, each) > 0 && !hasGrownAlike(process, each));
     if (wait === undefined) return undefined;
     const what = wait === 'pipe' ? say('term.pipe') : say('term.child');
     return {
@@ -189,8 +207,9 @@ export const deadlock: CauseEntry = {
     if (facts.peers.some(({ address }) => isAwaited(address, facts)) || moreThanUsual(process, 'timer') > 1) return undefined;
     // The idle threads of a pool wait in the same way, so one that passes its probe must also hold a few requests.
     if (!isSeenSilent(facts) && Math.min(moreThanUsual(process, 'lock'), facts.clients?.unanswered ?? 0) < 3) return undefined;
-    const isAlone = facts.peers.every(({ connections }) => connections === 0);
-    if (moreThanUsual(process, 'lock') > 0)
+    const isUnseen = mayWaitUnseen(facts);
+    const isAlone = !isUnseen && facts.peers.every(({ connections }) => connections === 0);
+    if (moreThanUsual(process, 'lock') > 0 && !(isUnseen && hasGrownAlike(process, 'lock')))
       return {
         summary: say('cause.deadlock.locks'),
         support: isAlone ? 'observed' : 'guessed',
@@ -198,7 +217,7 @@ export const deadlock: CauseEntry = {
       };
     // The kernel does not see the locks of goroutines and promises.
     const awaitsNobody = isAlone || (facts.waiting !== undefined && !facts.waiting.isUnmeasured);
-    if (!awaitsNobody || !isIdle(process) || facts.errors.some(({ severity }) => severity === 'trace')) return undefined;
+    if (isUnseen || !awaitsNobody || !isIdle(process) || facts.errors.some(({ severity }) => severity === 'trace')) return undefined;
     const evidence = [system(say(isAlone ? 'evidence.idle' : 'evidence.idle-connections'))];
     return { summary: say('cause.deadlock.internal'), support: 'guessed', evidence };
   },

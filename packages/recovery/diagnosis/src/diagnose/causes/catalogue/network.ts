@@ -205,7 +205,7 @@ export const credentialsRejected: CauseEntry = {
 
 export const UNREACHABLE: RegExp = anyOf(
   /\bE(?:CONNREFUSED|HOSTUNREACH|NETUNREACH)\b|connection ?refused|no route to host|(?:network|host) is unreachable|\bConnectException/,
-  /(?:could not|couldn't|cannot|can't|unable to|failed to) connect|no live upstreams|no server (?:is )?available|(?:connect(?:\(\) to unix:| ENOENT)|dial unix)/,
+  /(?:could not|couldn't|cannot|can't|unable to|failed to) connect|no live upstreams|no server (?:is )?available|(?:connect(?:(?:\(\))? to unix\b| ENOENT)|dial unix)/,
 );
 const BROKEN =
   /\bECONNRESET\b|connection (?:reset|terminated|closed)|socket hang up|other side closed|closed (?:the )?connection|": EOF/i;

@@ -271,7 +271,9 @@ export const permissionDenied: CauseEntry = {
         support: 'said',
         nextStep: say('fix.permission-denied.port'),
       };
-    const closed = paths.find(({ denied }) => denied !== undefined);
+    // An error may also have the path of a URL, which is closed as a file too.
+    const shut = paths.filter(({ denied }) => denied !== undefined);
+    const closed = shut.find(({ isOwn, denied }) => isOwn || denied!.changedAt >= facts.since) ?? shut[0];
     const isCertain = isFatal(error, facts);
     if (closed?.denied === undefined) {
       if (!mayBeDenied(error, facts)) return undefined;

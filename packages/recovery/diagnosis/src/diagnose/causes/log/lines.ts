@@ -17,7 +17,7 @@ const REQUEST = /\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) {1,8}"?(\/[^\s"]*)
 const STATUS = /(?:^|[\s=])([1-5]\d\d)(?=$|[\s,])(?! ?ms)/;
 const ERROR_LEVEL = /\b(?:error|fatal|crit|critical|alert|emerg|severe|exception|failed)\b/i;
 const CLIENT_FIELDS =
-  /(?:, )?\b(?:request|referr?er|user.?agent|ua|query|uri)(?:: |=)"[^"]*"|\buser.?agent[:=].*|, host: "[^"]*"|, client: [^,]*/gi;
+  /(?:, )?\b(?:request|referr?er|user.?agent|ua|query|uri)(?:: |=)"[^"]*"|\buser.?agent[:=].*|, host: "[^"]*"|, client: [^,]*|\[client [^\]]{1,60}\] ?|, referer: [^"].*/gi;
 /** Django, Flask and gunicorn name the path of a failed request without its method. */
 const FAILED_PATH = /\b(Internal Server Error:|Bad Gateway:|Service Unavailable:|Exception on|Error handling request) \/\S*/;
 const QUERY = /(\/[^\s/"'?]{0,100})\?[\w%.[\]-]{1,60}=[^\s"']*/g;

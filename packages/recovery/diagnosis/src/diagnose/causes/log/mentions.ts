@@ -30,8 +30,8 @@ const WEB_URL = /\b(https?):\/\/([\w.-]{1,100})(?![\w.:@-])/g;
 
 /** Returns each as `host:port`. All names of the loopback become `127.0.0.1`. */
 export function addressesIn({ lines }: Lines): readonly string[] {
-  // Go's HTTP server names the client of a request that has failed.
-  const text = lines.join(' ').replace(/\b(?:serving|error from) \S+/g, '');
+  // A server names the client of a request that has failed.
+  const text = lines.join(' ').replace(/\b(?:serving|error from|client:?) (?=[\d[])\S+/g, '');
   const found = [
     ...[...text.matchAll(HOST_AND_PORT), ...text.matchAll(HOST_THEN_PORT)].map(([, host, port]) => `${host}:${port}`),
     ...[...text.matchAll(WEB_URL)].map(([, scheme, host]) => `${host}:${scheme === 'https' ? 443 : 80}`),

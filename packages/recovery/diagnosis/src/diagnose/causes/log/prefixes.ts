@@ -12,6 +12,7 @@ const PROCESS = /^\[\d+\]:? +/;
 const OF_REDIS = /^\d+:[MSCX] \d\d \w{3} \d{4} \d\d:\d\d:\d\d\.\d{3} [.*#-] /;
 /** nginx numbers the process, the thread and the connection, and names a server even if that has no name. */
 const OF_NGINX = /(?<=^\[\w{4,6}\] )\d+#\d+: (?:\*\d+ )?|, server: (?=,|$)/g;
+const OF_APACHE = /\[pid \d+(?::tid \d+)?\] /;
 /** nginx and Apache quote what a FastCGI application has written to its standard error. */
 const RELAY_START = /^.{0,200}?(?:FastCGI sent in stderr: "|AH01071: Got error ')(?:PHP message: )?/;
 const RELAY_END = /" while reading .*$|(?:\\n)?'(?:, referer: .*)?$/;
@@ -25,7 +26,7 @@ export const withoutTimestamp = (line: string): string => line.replace(TIMESTAMP
 /** Returns the words of the program that has failed, with their level. */
 export function messageIn(line: string): string {
   if (RELAY_START.test(line)) return line.replace(RELAY_START, '').replace(RELAY_END, '');
-  return withoutTimestamp(line).replace(PROCESS, '').replace(OF_REDIS, '').replace(OF_NGINX, '');
+  return withoutTimestamp(line).replace(PROCESS, '').replace(OF_REDIS, '').replace(OF_NGINX, '').replace(OF_APACHE, '');
 }
 
 /** Returns those words without their level too. */

@@ -62,9 +62,13 @@ export const withRelevantErrors = (facts: CauseFacts): CauseFacts => ({
   ),
 });
 
-/** The program passed its probes after the last of these errors, and has not repeated it while it fails. */
-export const wasSurvived = ({ source, lastAt }: LoggedError, { state, probe, wellUntil = 0 }: CauseFacts): boolean =>
-  source === 'log' && state !== 'exited' && probe !== undefined && probe.outcome !== 'good' && wellUntil > lastAt + CEASED_MS;
+/** The program passed its probes, or served its clients, after the last of these errors, and has not repeated it while it fails. */
+export function wasSurvived({ source, lastAt }: LoggedError, { state, probe, unserved, wellUntil = 0 }: CauseFacts): boolean {
+  if (source !== 'log' || state === 'exited') return false;
+  if (probe !== undefined && probe.outcome !== 'good') return wellUntil > lastAt + CEASED_MS;
+  // Clients show the beginning of a failure less exactly than a probe.
+  return unserved !== undefined && wellUntil > lastAt + CURRENT_MS;
+}
 
 /** True if a person who reads the log would count it to this failure. */
 export const isNews = (error: LoggedError, facts: CauseFacts): boolean =>
