@@ -74,23 +74,35 @@ test('the load of a new or a starved process does not replace the cause that was
     const process = { runningShare, runnableShare: 1, isThrottled: false, waits: { running: 1 } };
     return causeOf({ state, process, probe: { outcome: 'silent', detail: '' }, heldCause: 'blocked-call' })?.name;
   };
-  expect([causeAt(0.01, 'failing'), causeAt(0.9, 'starting'), causeAt(0.9, 'failing')]).toEqual([undefined, undefined, 'busy-loop']);
+  expect([causeAt(0.01, 'failing'), causeAt(0.9, 'starting'), causeAt(0.9, 'failing')]).toEqual([
+    undefined,
+    undefined,
+    'busy-loop',
+  ]);
 });
 
 test("a peer of which the program only warns is not blamed while it raises another service's error", () => {
-  const warned = logged('WARNING in app: cache: Error 111 connecting to 10.0.0.3:6379. Connection refused.').map((each) => ({ ...each, count: 9 }));
+  const warned = logged('WARNING in app: cache: Error 111 connecting to 10.0.0.3:6379. Connection refused.').map((each) => ({
+    ...each,
+    count: 9,
+  }));
   const raised = logged('HTTPError: HTTP Error 500').map((each) => ({ ...each, severity: 'trace' as const }));
   const peers = [{ address: '10.0.0.3:6379', connections: 0, usualConnections: 1, connecting: 0, reach: 'refused' }] as const;
   expect(causeOf({ errors: warned, peers })?.blamed?.name).toBe('10.0.0.3:6379');
   const facts = { ...FAILING, errors: [...warned, ...raised], peers };
-  expect([findRootCause(facts)?.summary, outlookOf(facts).calls[0]?.sign]).toEqual(['a dependency answers with errors', 'tolerated']);
+  expect([findRootCause(facts)?.summary, outlookOf(facts).calls[0]?.sign]).toEqual([
+    'a dependency answers with errors',
+    'tolerated',
+  ]);
 });
 
 const APACHE = '[proxy_fcgi:error] [pid 403:tid 435] [client 10.0.0.100:43886]';
 const DENIED = `${APACHE} AH01071: Got error 'PHP message: PDOException: [1045] Access denied for user', referer: http://example.org/`;
 
 test("neither the visitor nor the referrer in Apache's error is taken for the server", () => {
-  expect(causeOf({ errors: logged(DENIED) })?.summary).toBe('in the application behind it: a MySQL server rejects its credentials');
+  expect(causeOf({ errors: logged(DENIED) })?.summary).toBe(
+    'in the application behind it: a MySQL server rejects its credentials',
+  );
 });
 
 test('an error that ceased well before its clients began to fail names no cause', () => {
@@ -100,7 +112,9 @@ test('an error that ceased well before its clients began to fail names no cause'
 
 test('a missing socket is a server that is down, and not a file to restore', () => {
   const path = '/run/php/fpm.sock';
-  const errors = logged(`[proxy:error] (2)No such file or directory: AH02454: FCGI: attempt to connect to Unix domain socket ${path} (*:80) failed`);
+  const errors = logged(
+    `[proxy:error] (2)No such file or directory: AH02454: FCGI: attempt to connect to Unix domain socket ${path} (*:80) failed`,
+  );
   const paths = [{ named: path, path, isOwn: false, exists: false, mount: '/run' }];
   expect(causeOf({ errors, paths })?.summary).toBe(`its dependency at ${path} is down or unreachable`);
 });
@@ -112,10 +126,19 @@ test('an error at a line of a configuration file is about that file', () => {
 
 test('a web server that has only started more workers is neither blocked nor in a deadlock', () => {
   const causeWith = (waits: object) => {
-    const process = { runningShare: 0, runnableShare: 0, isThrottled: false, waits, usualWaits: { pipe: 2, lock: 50, events: 3 } };
+    const process = {
+      runningShare: 0,
+      runnableShare: 0,
+      isThrottled: false,
+      waits,
+      usualWaits: { pipe: 2, lock: 50, events: 3 },
+    };
     return causeOf({ process, programs: ['apache2'], probe: { outcome: 'silent', detail: '' } })?.name;
   };
-  expect([causeWith({ pipe: 3, lock: 55, events: 24 }), causeWith({ pipe: 30, lock: 22, events: 3 })]).toEqual([undefined, 'blocked-call']);
+  expect([causeWith({ pipe: 3, lock: 55, events: 24 }), causeWith({ pipe: 30, lock: 22, events: 3 })]).toEqual([
+    undefined,
+    'blocked-call',
+  ]);
 });
 
 test('a server that holds its requests up outranks the load of the host', () => {

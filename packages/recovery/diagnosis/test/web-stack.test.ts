@@ -246,6 +246,11 @@ describe('an error that the database logs and its caller repeats', () => {
     ]);
   });
 
+  test('a database that was asked in vain is no part of the failure', async () => {
+    const blog = { ...FAILS, ...NO_CALLS, errors: logged('error: the theme cannot be drawn') };
+    expect((await trace({ blog, db }, 'blog')).unrelated).toEqual(['db-1']);
+  });
+
   test('stays with the caller if the server only rejects its statement', async () => {
     const error = 'no partition of relation "events" found for row';
     const { cause } = await trace({ app: { errors: logged(`error: ${error}`) }, db: { errors: logged(`[7] ERROR:  ${error}`) } });

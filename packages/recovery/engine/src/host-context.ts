@@ -72,7 +72,7 @@ export interface AwaitedJobs {
   unheardBy(subject: string): readonly string[];
 }
 
-export interface Traced extends TraceResult {
+export interface Traced extends Omit<TraceResult, 'unrelated'> {
   /** What the other instances have shown. */
   readonly facts?: readonly BaseFact[];
   /** Some instance could not be examined in full. */

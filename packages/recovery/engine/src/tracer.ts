@@ -134,12 +134,13 @@ export class Tracer implements Tracing {
       const answers = await Promise.all(hosts.map((each) => this.#ask({ ...used, host: each }, question)));
       return answers.flatMap(({ leads }) => leads);
     };
-    const result = await traceFailure({ ...toldAt(host.stamp(), own), place }, Math.max(0, host.stamp() - onset), {
+    const { unrelated, ...result } = await traceFailure({ ...toldAt(host.stamp(), own), place }, Math.max(0, host.stamp() - onset), {
       places,
       ask,
       usersOf,
     });
-    return { ...result, isPartial, facts: factsOfOthers(heard, result.cause?.chain?.at(-1)?.subject, onset) };
+    const related = heard.filter((each) => !unrelated.includes(each.subject));
+    return { ...result, isPartial, facts: factsOfOthers(related, result.cause?.chain?.at(-1)?.subject, onset) };
   }
 
   /** Answers another host. What an instance with an open incident logs is in the reports and the store anyway. */

@@ -169,7 +169,9 @@ function isOnlyWarnedOf(error: LoggedError, facts: CauseFacts): boolean {
   if (error.severity !== 'remark' || !isWarning(error) || !says(error, UNREACHABLE)) return false;
   const named = addressesIn(error);
   const isOfOther = (each: LoggedError): boolean => addressesIn(each).every((address) => !named.includes(address));
-  return facts.errors.some((each) => each.severity === 'trace' && isCurrent(each, facts) && says(each, ANSWERS_BADLY) && isOfOther(each));
+  return facts.errors.some(
+    (each) => each.severity === 'trace' && isCurrent(each, facts) && says(each, ANSWERS_BADLY) && isOfOther(each),
+  );
 }
 
 /** The probe passed in spite of this error, or the program handles it, so it probably fails for another reason. */
@@ -209,7 +211,8 @@ const doubted = (finding: Finding, { name }: CauseEntry): Finding => ({
 /** That something outside is broken does not prove that the program fails because of it. */
 function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseFacts): Candidate {
   const { entry, finding, error } = candidate;
-  if (error !== undefined && (wasSurvived(error, facts) || isOnlyWarnedOf(error, facts))) return { ...candidate, finding: doubted(finding, entry) };
+  if (error !== undefined && (wasSurvived(error, facts) || isOnlyWarnedOf(error, facts)))
+    return { ...candidate, finding: doubted(finding, entry) };
   if (finding.support !== 'confirmed' || (finding.location ?? entry.location) === 'process') return candidate;
   const hangs = all.some((each) => (each.entry === busyLoop || each.entry === deadlock) && each.finding.support === 'observed');
   // A dependency that merely fails at the same time proves nothing if the program gives another reason.

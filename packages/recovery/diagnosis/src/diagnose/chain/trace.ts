@@ -74,6 +74,8 @@ const rankOf = (path: Path): number =>
 export interface TraceResult extends ChainEnd {
   /** It is undefined if the other instances add nothing to the origin's own cause. */
   readonly cause: RootCause | undefined;
+  /** The databases that were asked on the off chance, and in vain. What they show is no part of this failure. */
+  readonly unrelated: readonly string[];
 }
 
 export const traceFailure = (origin: Witness, agoMs: Millis, fleet: Fleet): Promise<TraceResult> =>
@@ -83,6 +85,7 @@ class Trace {
   readonly #origin: Witness;
   readonly #agoMs: Millis;
   readonly #fleet: Fleet;
+  readonly #tried: Set<string> = new Set();
   readonly #asked: Map<string, Promise<Witness>> = new Map();
 
   constructor(origin: Witness, agoMs: Millis, fleet: Fleet) {
@@ -94,11 +97,15 @@ class Trace {
 
   async run(): Promise<TraceResult> {
     const paths = await this.#pathsFrom([this.#origin]);
-    const heard = await Promise.all(this.#asked.values());
+    const linked = paths.flatMap(({ witnesses }) => witnesses.map(({ place }) => place.subject));
+    const all = await Promise.all(this.#asked.values());
+    const called = all.flatMap(({ leads }) => leads.map(({ subject }) => subject));
+    const unrelated = [...this.#tried.difference(new Set([...linked, ...called]))];
+    const heard = all.filter(({ place }) => !unrelated.includes(place.subject));
     const { cause, consumer } = await this.#explain(paths, heard);
     const path = paths[0]?.witnesses ?? [this.#origin];
     const { places } = this.#fleet;
-    return { cause, ...chainEndOf({ path, heard, cause, consumer: consumer?.component, places, agoMs: this.#agoMs }) };
+    return { cause, unrelated, ...chainEndOf({ path, heard, cause, consumer: consumer?.component, places, agoMs: this.#agoMs }) };
   }
 
   async #explain(
@@ -199,7 +206,9 @@ class Trace {
       ({ holdsData, isReplica, host, subject }) =>
         holdsData && !isReplica && host === place.host && leads.every((lead) => lead.subject !== subject),
     );
-    const heard = await this.#hearAll(databases.slice(0, UNSEEN_MAX));
+    const tried = databases.slice(0, UNSEEN_MAX);
+    for (const { subject } of tried) if (!this.#asked.has(subject)) this.#tried.add(subject);
+    const heard = await this.#hearAll(tried);
     return heard.flatMap((server) => repeatedAlong(trail, server) ?? [])[0];
   }
 

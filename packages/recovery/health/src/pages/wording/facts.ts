@@ -68,8 +68,14 @@ function groundsOf({ rootCause, facts = [] }: Recorded, now: number): readonly B
 export function quotedErrors(account: Recorded, now: number = Number.POSITIVE_INFINITY): readonly BaseFact[] {
   const grounds = groundsOf(account, now);
   // What its callees log has no part in a program's rejection of its own settings.
-  const isOwnExit = account.rootCause?.name === 'bad-configuration' && account.rootCause.chain === undefined && grounds.some(isFatal);
-  const all = [...new Set([...grounds.slice(0, 1), ...(account.facts ?? []).filter((fact) => isLogged(fact) && !(isOwnExit && fact.isElsewhere))])];
+  const isOwnExit =
+    account.rootCause?.name === 'bad-configuration' && account.rootCause.chain === undefined && grounds.some(isFatal);
+  const all = [
+    ...new Set([
+      ...grounds.slice(0, 1),
+      ...(account.facts ?? []).filter((fact) => isLogged(fact) && !(isOwnExit && fact.isElsewhere)),
+    ]),
+  ];
   // The last line before a hang matters only while nothing else tells what the program does.
   const isExplained = account.rootCause?.confidence === 'confirmed' || account.facts?.some(({ kind }) => kind === 'waiting');
   const current = all.filter((fact) => !isSuperseded(fact, all) && !(isExplained && fact.code === 'fact.older-line'));

@@ -100,7 +100,10 @@ function hasGrownAlike({ waits, usualWaits = waits }: ProcessFacts, wait: Thread
 /** What waits on a Unix socket is not measured, and a web server mostly waits for the application behind it. */
 const mayWaitUnseen = ({ traffic, dependencies, programs }: CauseFacts): boolean =>
   protocolOf({ programs, addresses: [] }) === 'HTTP' ||
-  [...(traffic?.declared ?? []), ...dependencies.flatMap(({ relation, addresses }) => (relation === 'self' ? [] : addresses))].some((address) => address.startsWith('/'));
+  [
+    ...(traffic?.declared ?? []),
+    ...dependencies.flatMap(({ relation, addresses }) => (relation === 'self' ? [] : addresses)),
+  ].some((address) => address.startsWith('/'));
 
 export const cpuStarved: CauseEntry = {
   name: 'cpu-starved',
@@ -175,7 +178,8 @@ export const blockedCall: CauseEntry = {
   meaning: 'The program hangs on a pipe or a child process.',
   fromState(facts) {
     const process = hungProcess(facts);
-    const wait = process && (['pipe', 'child'] as const).find((each) => moreThanUsual(process, each) > 0 && !hasGrownAlike(process, each));
+    const wait =
+      process && (['pipe', 'child'] as const).find((each) => moreThanUsual(process, each) > 0 && !hasGrownAlike(process, each));
     if (wait === undefined) return undefined;
     const what = wait === 'pipe' ? say('term.pipe') : say('term.child');
     return {
@@ -217,7 +221,8 @@ export const deadlock: CauseEntry = {
       };
     // The kernel does not see the locks of goroutines and promises.
     const awaitsNobody = isAlone || (facts.waiting !== undefined && !facts.waiting.isUnmeasured);
-    if (isUnseen || !awaitsNobody || !isIdle(process) || facts.errors.some(({ severity }) => severity === 'trace')) return undefined;
+    if (isUnseen || !awaitsNobody || !isIdle(process) || facts.errors.some(({ severity }) => severity === 'trace'))
+      return undefined;
     const evidence = [system(say(isAlone ? 'evidence.idle' : 'evidence.idle-connections'))];
     return { summary: say('cause.deadlock.internal'), support: 'guessed', evidence };
   },

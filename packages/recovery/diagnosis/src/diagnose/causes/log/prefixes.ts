@@ -5,9 +5,9 @@
  * could be a level or the first word, so it counts only if it is UTC or GMT, or stands before PostgreSQL's process id.
  */
 const TIMESTAMP =
-  /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T]|\d\d[-/]\w{3}[-/]\d{4}[ :]|(?:\w{3} )?\w{3} [ \d]\d )\d\d:\d\d:\d\d[\d.,:+Z-]*(?: [\w/+:-]{1,32}\]|\]| (?:UTC|GMT|[+-]\d\d:?\d\d|[A-Z]{2,3}T(?= \[\d+\]))(?= ))? +/;
-/** The process id of PostgreSQL and gunicorn. */
-const PROCESS = /^\[\d+\]:? +/;
+  /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T]|\d\d[-/]\w{3}[-/]\d{4}[ :]|(?:\w{3} )?\w{3} [ \d]\d )[ \d]\d:\d\d:\d\d[\d.,:+Z-]*(?: [\w/+:-]{1,32}\]|\]| (?:UTC|GMT|[+-]\d\d:?\d\d|[A-Z]{2,3}T(?= \[\d+\]))(?= ))? +/;
+/** The process id of PostgreSQL and gunicorn, and the thread of MariaDB. */
+const PROCESS = /^\[\d+\]:? +|^\d+ (?=\[(?:ERROR|Warning|Note)\])/;
 /** Redis writes its process id and role before the time, and a sign for the level after it. */
 const OF_REDIS = /^\d+:[MSCX] \d\d \w{3} \d{4} \d\d:\d\d:\d\d\.\d{3} [.*#-] /;
 /** nginx numbers the process, the thread and the connection, and names a server even if that has no name. */
