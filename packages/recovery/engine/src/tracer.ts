@@ -134,11 +134,15 @@ export class Tracer implements Tracing {
       const answers = await Promise.all(hosts.map((each) => this.#ask({ ...used, host: each }, question)));
       return answers.flatMap(({ leads }) => leads);
     };
-    const { unrelated, ...result } = await traceFailure({ ...toldAt(host.stamp(), own), place }, Math.max(0, host.stamp() - onset), {
-      places,
-      ask,
-      usersOf,
-    });
+    const { unrelated, ...result } = await traceFailure(
+      { ...toldAt(host.stamp(), own), place },
+      Math.max(0, host.stamp() - onset),
+      {
+        places,
+        ask,
+        usersOf,
+      },
+    );
     const related = heard.filter((each) => !unrelated.includes(each.subject));
     return { ...result, isPartial, facts: factsOfOthers(related, result.cause?.chain?.at(-1)?.subject, onset) };
   }
