@@ -4,14 +4,13 @@ import type { BaseFact, RootCause } from '@reknit/model';
 import { explanationOf } from '../causes/cause-entry.js';
 import { SERVER_ERROR } from '../causes/log/lines.js';
 import { bareMessageIn } from '../causes/log/prefixes.js';
+import { OF_CONNECTION } from '../causes/log/server-answers.js';
 import { withoutExclusions } from '../causes/unfinished.js';
 import { isSpecific, likely, type Witness } from './links.js';
 
 /** A driver may shorten a message or change the names in it, so the caller need only have most of its words, in one piece. */
 const SHARE_MIN = 0.6;
 const WORDS_MIN = 3;
-/** Both ends of a broken connection get these words from their own kernels. */
-const OF_CONNECTION = /reset by peer|broken pipe|timed out|connection (?:refused|closed|aborted)/i;
 
 /** Names and numbers become `*`. */
 const wordsIn = (line: string): readonly string[] =>

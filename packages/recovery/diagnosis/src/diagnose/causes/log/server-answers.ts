@@ -1,6 +1,9 @@
 // A database's error reaches the log of its client in the wrapping of a driver. Whatever it tells has happened in the server.
 import type { ErrorBlock } from './error-blocks.js';
 
+/** Both ends of a broken connection get these words from their own kernels. */
+export const OF_CONNECTION: RegExp = /reset by peer|broken pipe|timed out|connection (?:refused|closed|aborted)/i;
+
 /** MySQL numbers the errors of its clients from 2000 on, and SQLite has numbers below 100. */
 const OF_MYSQL = String.raw`(?:1\d{2,3}|[34]\d{3})`;
 
