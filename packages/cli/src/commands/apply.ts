@@ -126,6 +126,17 @@ function cancelCommandFor(dataDir: string, flags: ChangeFlags): string {
 
 const STORES = { private: 'a private store for the databases', cluster: 'the cluster' };
 
+function linesBesideChanges(plan: PlannedChange, was: string): readonly string[] {
+  const { addedStore, keyspaces = [], store, changes, revision, dataDir } = plan;
+  const lines = [
+    ...(addedStore === undefined ? [] : [`  ${STORES[addedStore]} ${was} added`]),
+    ...keyspaces.map((name) => `  keyspace ${name} ${was} created`),
+    ...(store === undefined ? [] : [`  fleet.store ${was} changed: ${store.join(', ')}`]),
+  ];
+  if (lines.length + changes.length > 0) return lines;
+  return [`  Nothing to do: revision ${revision} in ${dataDir} already declares this.`];
+}
+
 /** Returns options that print the plan and the progress. */
 function printingOptions(flags: ChangeFlags): ChangeOptions {
   const terminal = terminalFor(flags);
@@ -138,12 +149,11 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
     onAddingStore: (kind) =>
       terminal.line(`  Starting ${STORES[kind]}. The agent restarts for it, and the programs keep running.`),
     onPlanned(plan, warnings) {
-      if (plan.addedStore !== undefined) terminal.line(`  ${STORES[plan.addedStore]} ${was} added`);
-      for (const name of plan.keyspaces ?? []) terminal.line(`  keyspace ${name} ${was} created`);
-      if (plan.store !== undefined) terminal.line(`  fleet.store ${was} changed: ${plan.store.join(', ')}`);
-      if (plan.changes.length === 0 && (plan.keyspaces ?? plan.store ?? plan.addedStore) !== undefined) return;
-      if (plan.changes.length === 0)
-        return terminal.line(`  Nothing to do: revision ${plan.revision} in ${plan.dataDir} already declares this.`);
+      for (const text of linesBesideChanges(plan, was)) terminal.line(text);
+      if (plan.changes.length === 0) {
+        for (const warning of warnings) note(terminal, warning);
+        return;
+      }
       cancelCommand = cancelCommandFor(plan.dataDir, flags);
       // A rollout shows each step as it begins.
       showChanges(terminal, { ...plan, ...plan.plan, steps: flags.dryRun === true ? plan.plan?.steps : [] });
