@@ -274,8 +274,16 @@ describe.concurrent('an operator', () => {
     await expect.poll(async () => (await site.command('status')).code, { timeout: 90_000, interval: 1000 }).toBe(0);
   });
 
-  test('does not run the old version of a job after the new one has failed, unless it is forced', async ({ site, expect }) => {
-    const job = (script: string): object => ({ driver: 'process', oneShot: true, command: ['sh', '-c', script] });
+  test('does not run the old version of a migration after the new one has failed, unless it is forced', async ({
+    site,
+    expect,
+  }) => {
+    const job = (script: string): object => ({
+      driver: 'process',
+      oneShot: true,
+      oncePerFleet: true,
+      command: ['sh', '-c', script],
+    });
     const web = site.web('v1');
     const old = 'echo old >> ran; test ! -e fail';
     site.declare({ job: job(old), web });
@@ -355,9 +363,9 @@ describe.concurrent('an operator', () => {
     expect(restarting.output).not.toContain('restarting');
   });
 
-  test('is warned of a rollout that protects little, and rolls back without an older job', async ({ site, expect }) => {
+  test('is warned of a rollout that protects little, and rolls back without an older migration', async ({ site, expect }) => {
     const components = (version: string): object => ({
-      job: { driver: 'process', oneShot: true, command: ['sh', '-c', `echo ${version} >> ran`] },
+      job: { driver: 'process', oneShot: true, oncePerFleet: true, command: ['sh', '-c', `echo ${version} >> ran`] },
       web: site.web(version, { detect: undefined }),
     });
     site.declare(components('v1'));

@@ -1,4 +1,5 @@
 // Restarts and the runs of jobs are orders beside the deploys. Production agents carry them out in virtual time.
+import { readFileSync, writeFileSync } from 'node:fs';
 import { isUnderWay } from '@reknit/host/agent';
 import { RunBook } from '@reknit/model';
 import { cancelRollout, listRevisions, rollBack } from '@reknit/operations/apply';
@@ -152,6 +153,28 @@ test('a host that has missed the end of a restart learns of it when it returns',
     await fleet.settled();
     expect(historyOf(fleet, 'c').restarts).toMatchObject([{ outcome: 'applied', isOfFleet: true }]);
   }));
+
+test('the jobs of an upgraded fleet gain their mark without a change or a run, and keep it in a rollback', () => {
+  const file = (version: string): Components => ({ [NIGHTLY]: migrated(version)[JOB]!, ...web(version) });
+  return inFleet(file('v1'), async (fleet) => {
+    const { world } = fleet;
+    const { jobRuns } = world.machineOn('c');
+    await world.apply({ kind: 'kill-agent', host: 'c' });
+    for (const name of ['config', 'history']) {
+      const path = world.pathOf(`c/agent/${name}.json`);
+      writeFileSync(
+        path,
+        JSON.stringify(JSON.parse(readFileSync(path, 'utf8')), (key, value) => (key === 'hasNoDependants' ? undefined : value)),
+      );
+    }
+    await world.apply({ kind: 'start-hosts', hosts: ['c'] });
+    await fleet.settled();
+    expect([(await fleet.apply(file('v1'))).changes, fleet.revisions, jobRuns]).toEqual([[], [1, 1, 1], ['v1']]);
+    await fleet.apply(file('v2'));
+    await fleet.run((options) => rollBack(undefined, options));
+    expect([await phaseOf(fleet.restart(NIGHTLY)), jobRuns]).toEqual(['applied', ['v1', 'v2', 'v1']]);
+  });
+});
 
 test('a job whose dependants run only on other hosts is a migration', () => {
   const file = (version: string, ofWeb = version): Components => ({

@@ -26,7 +26,6 @@ const POLICY_FIELDS = [
   ['restart', 'restart'],
   ['oneShot', 'oneShot'],
   ['oncePerFleet', 'oncePerFleet'],
-  ['hasNoDependants', 'dependants'],
   ['startWithinMs', 'start.within'],
   ['soakMs', 'verify.soak'],
   ['hosts', 'hosts'],
@@ -35,11 +34,11 @@ const POLICY_FIELDS = [
   ['files', 'files'],
 ] as const;
 
-/** The digest and the jobs follow from the other fields. */
+/** The digest, the jobs and their marks follow from the other fields. */
 const recoverPartOf = (policy: ProcessComponent['policy']): object =>
   Object.fromEntries(
     Object.entries(policy).filter(
-      ([key]) => key !== 'digest' && key !== 'jobs' && POLICY_FIELDS.every(([other]) => other !== key),
+      ([key]) => !['digest', 'jobs', 'hasNoDependants'].includes(key) && POLICY_FIELDS.every(([other]) => other !== key),
     ),
   );
 
@@ -119,6 +118,8 @@ const FIELDS: Readonly<Record<keyof ProcessComponent, Compare>> = {
   policy: ({ policy: before }, { policy: after }) => [
     ...differs('recover', 'refresh', recoverPartOf(before), recoverPartOf(after)),
     ...POLICY_FIELDS.flatMap(([key, name]) => differs(name, 'refresh', before[key], after[key])),
+    // The host of a job must learn of its first dependant at once. Without the mark it is on the safe side, so gaining it can wait.
+    ...(before.hasNoDependants ? differs('dependants', 'refresh', true, after.hasNoDependants) : []),
   ],
   user: whole('user', 'restart'),
   group: whole('group', 'restart'),

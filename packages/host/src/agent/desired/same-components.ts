@@ -20,10 +20,10 @@ export function areSameComponents(configured: readonly ProcessComponent[], decla
 const byName = (components: readonly ProcessComponent[]): readonly ProcessComponent[] =>
   components.toSorted((a, b) => a.name.localeCompare(b.name));
 
-/** The digest and the jobs are derived from the other fields, and older versions wrote neither. */
+/** These are derived from the other fields, and older versions did not write them. */
 const withoutDerived = (component: Pick<ProcessComponent, 'policy'>): object => ({
   ...component,
-  policy: { ...component.policy, digest: undefined, jobs: undefined },
+  policy: { ...component.policy, digest: undefined, jobs: undefined, hasNoDependants: undefined },
 });
 
 const withoutChangedDefaults = (component: ProcessComponent): Pick<ProcessComponent, 'policy'> & Record<string, unknown> => ({

@@ -38,10 +38,13 @@ export function targetOfRollback(
   const asThen = ({ shares }: Earlier): readonly Share[] =>
     present.shares.map((share) => {
       if (hadOtherHosts(shares))
-        return { ...share, components: componentsToRestore(acrossHostChange(shares, share, present.shares), share.components) };
+        return {
+          ...share,
+          components: componentsToRestore(acrossHostChange(shares, share, present.shares), share.components, shares),
+        };
       const then = shares.find(({ host, isPartial }) => host === share.host && !isPartial)?.components;
       const alike = share.components.map((now) => sharedIn(shares, share.host).find(({ name }) => name === now.name) ?? now);
-      return { ...share, components: componentsToRestore(then ?? alike, share.components) };
+      return { ...share, components: componentsToRestore(then ?? alike, share.components, shares) };
     });
   const all = componentsIn(present.shares);
   const keptIn = (earlier: Earlier): readonly string[] => keptForBackups(componentsIn(asThen(earlier)), all);
@@ -122,10 +125,22 @@ function earlierRevisions(history: readonly Revision[], host: string | undefined
 }
 
 /** An earlier version of a migration would not undo what the later one has done, so migrations stay as they are. */
-function componentsToRestore(earlier: Running['components'], present: Running['components']): Running['components'] {
+function componentsToRestore(
+  earlier: Running['components'],
+  present: Running['components'],
+  shares: readonly Share[],
+): Running['components'] {
+  const all = [...present, ...earlier, ...componentsIn(shares)];
   const staying = (old: ProcessComponent): ProcessComponent | undefined =>
-    present.find((now) => now.name === old.name && old.policy.oneShot === true && isMigration(now, [...present, ...earlier]));
-  const components = earlier.map(({ fallBack: _, ...old }) => staying(old) ?? old);
+    present.find((now) => now.name === old.name && old.policy.oneShot === true && isMigration(now, all));
+  // The mark of a fleet's job says what is true after the rollback, also if that revision is older than the mark.
+  const marked = ({ policy: { hasNoDependants: _, ...policy }, ...each }: ProcessComponent): ProcessComponent => {
+    const isMarked = (present.find(({ name }) => name === each.name) ?? earlier.find(({ name }) => name === each.name))?.policy
+      .hasNoDependants;
+    const isPlain = isMarked && policy.oneShot && all.every((other) => !other.policy.dependsOn.includes(each.name));
+    return { ...each, policy: isPlain ? { ...policy, hasNoDependants: true } : policy };
+  };
+  const components = earlier.map(({ fallBack: _, ...old }) => marked(staying(old) ?? old));
   const restored = pinned({ components, pages: [] }, { components: present, pages: [] });
   // A link may have moved again without an apply.
   return pinned(restored, { components: withReleases(present), pages: [] }).components;
