@@ -154,6 +154,12 @@ describe('differences', () => {
     );
   });
 
+  test('a server that it waits for is told by the name in its settings', () => {
+    const waiting = { servers: [{ address: '10.0.0.1:443', connections: 4 }], holders: [] };
+    const facts = baseFactsOf({ ...between({}, { names: { 'pay.test': ['10.0.0.1'] } }), waiting });
+    expect(facts.find(({ kind }) => kind === 'waiting')?.text).toContain('pay.test');
+  });
+
   test('a failure of TLS tells that the name leads to another machine', () => {
     const line = "Error [ERR_TLS_CERT_ALTNAME_INVALID]: Hostname/IP does not match certificate's altnames";
     const facts = between({ names: { 'pay.test': ['10.0.0.1'] } }, { names: { 'pay.test': ['10.0.0.2'] } }, line);

@@ -44,7 +44,10 @@ function accepts(listener: string, address: string): boolean {
 }
 
 /** @param declared these are taken for an error that names no address */
-export function failedCallsIn({ errors }: Pick<CauseFacts, 'errors'>, declared: readonly string[]): readonly Call[] {
+export function failedCallsIn(
+  { errors, isProxy }: Pick<CauseFacts, 'errors' | 'isProxy'>,
+  declared: readonly string[],
+): readonly Call[] {
   const logged = errors.filter(({ source }) => source === 'log');
   const newest = Math.max(...logged.map(({ lastAt }) => lastAt));
   const calls = logged
@@ -55,7 +58,8 @@ export function failedCallsIn({ errors }: Pick<CauseFacts, 'errors'>, declared: 
         if (hostOf(address) !== '127.0.0.1') return { address, tried: [address] };
         const both = [address, `[::1]:${portOf(address)}`];
         const tried = both.filter((each) => says(error, each === address ? /127\.0\.0\.1/ : /::1\b/));
-        return { address, tried: tried.length > 0 ? tried : both };
+        // For `localhost` a proxy logs the refusal at ::1, and then gets through at the other address.
+        return { address, tried: tried.length === 0 || (isProxy && tried[0] !== address) ? both : tried };
       });
     });
   return [...new Map(calls.toReversed().map((call) => [call.address, call])).values()].slice(-ADDRESSES_MAX);

@@ -4,8 +4,8 @@ import {
   type Caller,
   type CauseFacts,
   clientsIn,
-  hostOf,
   type Look,
+  nameAt,
   type PictureFacts,
   portOf,
   usualAmountOf,
@@ -125,7 +125,7 @@ async function localCallersOf(picture: PictureFacts, scope: Scope): Promise<read
 }
 
 async function outsideServersOf(
-  { names = {}, listeners = [] }: Look,
+  now: Look,
   { errors }: CauseFacts,
   { view, habits, tables, map, files = new Map(), fleetAddresses }: Scope,
 ): Promise<NonNullable<PictureFacts['outside']>> {
@@ -137,10 +137,10 @@ async function outsideServersOf(
   const isOutside = (address: string): boolean => {
     if (map.serviceAt(address, view) !== undefined) return false;
     if (!address.startsWith('127.')) return !fleetAddresses.includes(address);
-    return listenerAt(address, tables.tcp) !== undefined && !listeners.some((each) => portOf(each) === portOf(address));
+    return listenerAt(address, tables.tcp) !== undefined && !now.listeners?.some((each) => portOf(each) === portOf(address));
   };
   const byName = (address: string): string => {
-    const name = Object.keys(names).find((each) => names[each]!.includes(hostOf(address)));
+    const name = nameAt(address, now);
     return name === undefined ? address : `${name}:${portOf(address)}`;
   };
   const named = webServersNamedBy(view, files).filter(isOutside);

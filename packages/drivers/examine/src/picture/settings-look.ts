@@ -18,6 +18,12 @@ type Files = ReadonlyMap<string, string>;
 const isSettings = (path: string, { managed }: SubjectView): boolean =>
   CONFIG_FILE.test(path) || !SCRIPT_FILE.test(path) || managed.component.config.includes(path);
 
+/** What a program merely inherits from the agent says nothing about it, and differs with the shell that has started the agent. */
+const variablesOf = ({ managed: { variables, instance }, owned }: SubjectView): readonly (readonly [string, string])[] =>
+  Object.entries(variables ?? instance.env).filter(
+    ([name, value]) => owned !== undefined || Object.hasOwn(instance.env, name) || process.env[name] !== value,
+  );
+
 /** A link in a comment of a script has no quotes. */
 const webAddressesIn = (text: string, pattern: RegExp): readonly string[] =>
   [...text.replace(/^\s*[#;].*/gm, '').matchAll(pattern)].slice(0, 64).flatMap(([, url]) => addressesIn({ lines: [url!] }));
@@ -27,7 +33,7 @@ function settingsAddressesOf(view: SubjectView, files: Files): readonly string[]
   const { managed } = view;
   const texts = [...files].flatMap(([path, text]) => (isSettings(path, view) ? text : []));
   const all = [
-    ...declaredAddresses(managed, Object.entries(managed.variables ?? managed.instance.env)),
+    ...declaredAddresses(managed, variablesOf(view)),
     ...addressesInFiles(texts),
     ...texts.flatMap((text) => webAddressesIn(text, /\b(https?:\/\/[\w.:-]{1,110})/g)),
   ];
@@ -38,8 +44,8 @@ function settingsAddressesOf(view: SubjectView, files: Files): readonly string[]
 }
 
 /** Returns the web servers that its variables, its settings or its script name. Those of a script are only told, never contacted. */
-export function webServersNamedBy({ managed }: SubjectView, files: Files): readonly string[] {
-  const values = [...managed.instance.args, ...Object.values(managed.variables ?? managed.instance.env)];
+export function webServersNamedBy(view: SubjectView, files: Files): readonly string[] {
+  const values = [...view.managed.instance.args, ...variablesOf(view).map(([, value]) => value)];
   return [
     ...new Set([
       ...webAddressesIn(values.join('\n'), /(?:^|=)(https?:\/\/[\w.:-]{1,110})/gm),
@@ -53,7 +59,7 @@ export function webServersNamedBy({ managed }: SubjectView, files: Files): reado
 /** Returns the addresses that its variables and settings give with a scheme of TLS. */
 export function secureAddressesOf(view: SubjectView, files: Files): readonly string[] {
   const texts = [...files].flatMap(([path, text]) => (isSettings(path, view) ? text : []));
-  const all = [...view.managed.instance.args, ...view.secrets().map(([, value]) => value), ...texts].join('\n');
+  const all = [...view.managed.instance.args, ...variablesOf(view).map(([, value]) => value), ...texts].join('\n');
   return [...new Set(webAddressesIn(all, /\b((?:https|wss|rediss|amqps|ldaps):\/\/[\w.:@%-]{1,300})/g))];
 }
 
@@ -71,7 +77,8 @@ export async function settingsLook(view: SubjectView, files: Files): Promise<Set
   // In a container a name may mean something else than here. A word without a dot is seldom a name.
   const names = view.owned?.network === undefined ? hosts.filter((host) => !isIP(host) && /\.[a-z]/i.test(host)) : [];
   const found = await Promise.all([...new Set(names)].slice(0, NAMES_MAX).map(lookUp));
-  const declared = settingsOf(view.managed, new Map());
+  const variables = Object.fromEntries(variablesOf(view));
+  const declared = view.managed.variables && settingsOf({ ...view.managed, variables }, new Map());
   const { instance, component } = view.managed;
   // Reknit fills a port into its own programs' arguments, and the command of a container's component ends with its image.
   const command = view.owned === undefined ? component.command : [instance.command, ...instance.args];

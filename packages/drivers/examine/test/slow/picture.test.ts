@@ -10,10 +10,10 @@ import { DriverBench, SUBJECT } from '../../../programs/test/support/driver-benc
 
 const PATIENCE = { timeout: 60_000, interval: 200 };
 const PICTURE = `agent/${SUBJECT}.picture.json`;
-const SERVER = "require('node:net').createServer(() => {}).listen(process.env.SOCKET, () => console.log('ready'))";
+const SERVER = "require('node:net').createServer(() => {}).listen(process.argv[1], () => console.log('ready'))";
 
-async function examined(driver: Driver) {
-  const { rootCause, facts = [] } = (await driver.examine(SUBJECT, { onset: Date.now() })) ?? {};
+async function examined(driver: Driver, onset: number = Date.now()) {
+  const { rootCause, facts = [] } = (await driver.examine(SUBJECT, { onset })) ?? {};
   return { cause: rootCause?.summary, differences: facts.flatMap(({ kind, text }) => (kind === 'difference' ? text : [])) };
 }
 
@@ -32,8 +32,8 @@ function failingWith(line: string, env: Record<string, string> = {}, bench = new
 
 test('the next agent compares with the stored picture, which holds no value of a variable', async () => {
   const bench = new DriverBench();
-  const serverAt = (name: string, env: object) =>
-    bench.driver({ command: [process.execPath, '-e', SERVER], env: { SOCKET: bench.path(name), ...env } });
+  const serverAt = (name: string, env: Record<string, string>) =>
+    bench.driver({ command: [process.execPath, '-e', SERVER, bench.path(name)], env });
   const first = serverAt('a.sock', { TOKEN: 'opensesame' });
   const { process: old } = bench.start(first);
   await expect.poll(() => bench.read(PICTURE), PATIENCE).toMatch(/^(?=.*a\.sock)(?=.*\$TOKEN)/);
@@ -70,7 +70,7 @@ test('a call that is refused tells where its server listens, without a connectio
 
 test('the runs of a job that hold the connections of a server are counted', async () => {
   const bench = new DriverBench();
-  const server = SERVER.replace('process.env.SOCKET', "0, '127.0.0.1'").replace(
+  const server = SERVER.replace('process.argv[1]', "0, '127.0.0.1'").replace(
     "() => console.log('ready')",
     'function () { console.log(this.address().port) }',
   );
@@ -91,11 +91,11 @@ test('a provider that is called only briefly is caught while the failure lasts',
   const provider = createServer((socket) => setTimeout(() => socket.end('<html>'), 100));
   const port = await listening(provider, '127.0.0.1');
   const bench = new DriverBench();
-  const call = `require('node:net').connect(${port} + 0).on('data', (page) => { try { JSON.parse(page) } catch (error) { console.error(error) } })`;
+  const call = `require('node:net').connect(${port}).on('data', (page) => { try { JSON.parse(page) } catch (error) { console.error(error) } })`;
   const driver = bench.driver({ command: [process.execPath, '-e', `setInterval(() => ${call}, 700)`] });
   bench.start(driver);
   await expect
-    .poll(async () => (await examined(driver)).cause, { ...PATIENCE, interval: 1500 })
+    .poll(async () => (await examined(driver, 0)).cause, { ...PATIENCE, interval: 1500 })
     .toBe(`a service answers it with a web page instead of data (it uses 127.0.0.1:${port})`);
 });
 

@@ -61,7 +61,7 @@ export {
   type UsualOutput,
 } from './picture/look.js';
 export { Picture } from './picture/picture.js';
-export { clientsIn, usualAmountOf } from './picture/usual.js';
+export { clientsIn, nameAt, usualAmountOf } from './picture/usual.js';
 export { ruledOutIn } from './ruled-out.js';
 export { BLOCKED_MS_MIN, blockersAmong, isBlocked, isInTransaction } from './sessions.js';
 export { Trend } from './trend.js';

@@ -4,6 +4,7 @@ import type { CauseEvidence } from '@reknit/model';
 import { anyOf, describeProcess, describeSpan, isSilent, says, system } from './cause-entry.js';
 import type { AwaitedServer, CauseFacts, Holder } from './facts.js';
 import { describeJob } from './picture/differences.js';
+import { nameAt } from './picture/usual.js';
 
 const LINES_MAX = 3;
 
@@ -78,7 +79,8 @@ function describeHolder({ holds, count, server, ...process }: Holder): CauseEvid
 }
 
 /** Tells who waits for whom in a few lines, whatever the verdict. They are not redacted yet. */
-export function waitingIn({ waiting }: CauseFacts): readonly CauseEvidence[] {
+export function waitingIn({ waiting, picture }: CauseFacts): readonly CauseEvidence[] {
   const { servers = [], holders = [] } = waiting ?? {};
-  return [...servers.slice(0, 2).map(describeWait), ...holders.map(describeHolder)].slice(0, LINES_MAX);
+  const named = servers.map((server) => ({ ...server, name: server.name ?? (picture && nameAt(server.address, picture.now)) }));
+  return [...named.slice(0, 2).map(describeWait), ...holders.map(describeHolder)].slice(0, LINES_MAX);
 }

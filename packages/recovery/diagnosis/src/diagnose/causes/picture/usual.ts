@@ -1,4 +1,5 @@
 // Compares one part of the present look with the healthy ones. Sampling is uneven, so only a difference beyond their spread counts.
+import { hostOf } from '../log/mentions.js';
 import type { Look, PictureFacts } from './look.js';
 
 /** What a service is like is taken from this many of the last looks, so that a deploy soon becomes usual. */
@@ -59,3 +60,7 @@ export function growthOf(picture: PictureFacts, part: Part<number>, byMin: numbe
 }
 
 export const clientsIn: Part<number> = ({ callers }) => callers && Object.values(callers).reduce((sum, count) => sum + count, 0);
+
+/** Returns the name in its settings that leads to this address. */
+export const nameAt = (address: string, { names = {} }: Look): string | undefined =>
+  Object.keys(names).find((name) => names[name]!.includes(hostOf(address)));
