@@ -46,7 +46,7 @@ import { declaredPaths } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
 import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import type { ExaminedInstance } from './examined-instance.js';
-import { recordingOf, secretsIn } from './finding-secrets.js';
+import { recordingOf, secretsIn, withoutLoopback } from './finding-secrets.js';
 import { isJudgedByFiles } from './inspect-program.js';
 import { ListenerWatch } from './listener-watch.js';
 import type { DiskCheck } from './machine/disk-check.js';
@@ -55,7 +55,7 @@ import { readOpenFiles } from './open-files.js';
 import { onsetOf } from './picture/picture-facts.js';
 import { PictureFiles } from './picture/picture-files.js';
 import { PictureKeeper } from './picture/picture-keeper.js';
-import type { Tables } from './picture/socket-look.js';
+import { socketLook, type Tables } from './picture/socket-look.js';
 import { lookAtPolls } from './polls.js';
 import { Recorder, SAMPLE_EVERY_MS } from './recorder.js';
 import type { SubjectView } from './subject-view.js';
@@ -259,7 +259,7 @@ export class Examiner {
       const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
       const recording = process.env.REKNIT_RECORD_FACTS;
       if (recording !== undefined) attempt(() => appendFileSync(recording, recordingOf(facts, known), { mode: 0o600 }));
-      const redact = createRedactor(known);
+      const redact = createRedactor(withoutLoopback(known));
       const outlook = outlookOf(withPresentableChanges(facts, redact));
       const base = baseFactsOf(facts).map((fact) => presentableFact(fact, redact));
       if (request.about === 'changes') return { at: facts.at, outlook, facts: base, unavailable: [], history: [] };
@@ -461,7 +461,8 @@ export class Examiner {
     for (const { habits } of waiting) {
       const pid = habits.network?.pid;
       if (!tables.has(pid)) tables.set(pid, { tcp: await readSockets(pid), unix: readUnixSockets(pid ?? 'self') });
-      habits.finishSurvey(tables.get(pid)!, this.#recentMap());
+      const read = tables.get(pid)!;
+      habits.finishSurvey(read.tcp, (view, held) => socketLook(view, held, read, this.#recentMap()));
     }
     await lookAtPolls([...this.#recorders.values()].map(({ habits }) => habits.polls));
   }

@@ -4,11 +4,9 @@ import { type Look, Picture } from '@reknit/diagnosis/causes';
 import { isBelow, isKernelPath, type Mount, mountOf, readLink } from '@reknit/linux';
 import { beforeRotation, isNamedAccessLog } from './access-logs.js';
 import { reachedAt, unixListenersOf } from './addresses.js';
-import type { ServiceMap } from './calls/service-map.js';
 import { declaredPaths } from './declared.js';
 import { type Descriptor, descriptorsOf, isWritable, ownSockets, type TcpSocket } from './descriptors.js';
 import { machineLook, processLook } from './picture/process-look.js';
-import { socketLook, type Tables } from './picture/socket-look.js';
 import { Polls } from './polls.js';
 import { kindOf, type ProgramKind } from './program-kind.js';
 import { type OwnNetwork, outputOf, type SubjectView } from './subject-view.js';
@@ -113,14 +111,17 @@ export class Habits {
     return this.#unfinished !== undefined;
   }
 
-  finishSurvey(tables: Tables, map: ServiceMap): void {
+  finishSurvey(
+    sockets: readonly TcpSocket[],
+    lookAt: (view: SubjectView, held: readonly Descriptor[]) => Omit<Look, 'at'>,
+  ): void {
     if (this.#unfinished === undefined) return;
     const { look, view, descriptors } = this.#unfinished;
     this.#unfinished = undefined;
-    const { listening, outgoing, incoming } = ownSockets(tables.tcp, descriptors);
+    const { listening, outgoing, incoming } = ownSockets(sockets, descriptors);
     this.hasClients = incoming.length > 0;
     this.#outgoing = outgoing;
-    this.#ofSockets = { ...socketLook(view, descriptors, tables, map), connections: outgoing.map(({ remote }) => remote) };
+    this.#ofSockets = { ...lookAt(view, descriptors), connections: outgoing.map(({ remote }) => remote) };
     this.#note(look);
     const listeners = [descriptors[0]?.pid, ...listening.map(({ target }) => target)].join();
     if (listeners === this.#listeners && this.listens.length > 0) return;

@@ -19,7 +19,7 @@ import { namedProcess } from './jobs.js';
 import { listenersHeld, type Tables } from './socket-look.js';
 
 const ADDRESSES_MAX = 4;
-const FAILED_CALL = /connect|refused|reset by|hang up|no such file|\bdial\b|\bENOENT\b/i;
+const FAILED_CALL = /connect|refused|reset by|hang up|No such file or directory|\bdial\b|\bENOENT\b/i;
 
 export interface CallScope {
   readonly view: SubjectView;

@@ -3,7 +3,7 @@ import type { Look } from '@reknit/diagnosis/causes';
 import { isBelow, type Mount, machineBoot, readLink, readProcFile, readText, userOf } from '@reknit/linux';
 import { descriptorLimitOf, waitsOf } from '../process-facts.js';
 import type { SubjectView } from '../subject-view.js';
-import { countsOf } from './socket-look.js';
+import { countsOf } from './counts.js';
 
 const PROGRAMS_MAX = 6;
 

@@ -1,23 +1,17 @@
 // The part of a look that comes from the kernel's tables of sockets: where a service listens, whom it calls, and who calls it.
-import { type Counts, hostOf, type Look, OTHER_CALLERS } from '@reknit/diagnosis/causes';
+import { hostOf, type Look, OTHER_CALLERS } from '@reknit/diagnosis/causes';
 import { componentOf, type ServiceMap } from '../calls/service-map.js';
 import type { UnixSocket } from '../calls/socket-tables.js';
 import { type Descriptor, ownSockets, type TcpSocket } from '../descriptors.js';
 import type { SubjectView } from '../subject-view.js';
+import { countsOf } from './counts.js';
 
-/** A crawler calls, and a web server is called by, any number of hosts. The busiest are kept. */
-const COUNTED_MAX = 16;
 const LISTENERS_MAX = 16;
 
 /** One reading of a network. */
 export interface Tables {
   readonly tcp: readonly TcpSocket[];
   readonly unix: readonly UnixSocket[];
-}
-
-export function countsOf(names: readonly string[]): Counts {
-  const counts = [...Map.groupBy(names, String)].map(([name, { length }]) => [name, length] as const);
-  return Object.fromEntries(counts.sort((a, b) => b[1] - a[1]).slice(0, COUNTED_MAX));
 }
 
 /** Returns the addresses and paths that these descriptors listen on. */

@@ -64,7 +64,7 @@ test('a damaged picture counts as no past', async () => {
 test('a call that is refused tells where its server listens, without a connection to it', async () => {
   const server = createServer(() => expect.unreachable());
   const port = await listening(server, '127.0.0.2');
-  const { cause } = await examined(failingWith(`Error: connect ECONNREFUSED 127.0.0.1:${port}`));
+  const { cause } = await examined(failingWith(`Error: connect ECONNREFUSED 127.0.0.1:${port}`, { PGHOST: '127.0.0.1' }));
   expect(cause).toContain(`listens on 127.0.0.2:${port}, but is called at 127.0.0.1:${port}`);
 });
 

@@ -177,9 +177,9 @@ function withdrawCause(step: Step): void {
   );
 }
 
-/** These say how a program fails, but not why. */
+/** These say how a program fails, but not why. A listener that has moved does say why. */
 const isSymptom = (cause: RootCause | undefined): boolean =>
-  cause?.confidence === 'likely' && (cause.name === 'new-error' || cause.name === 'not-listening');
+  cause?.confidence === 'likely' && (cause.name === 'new-error' || cause.code === 'cause.not-listening');
 
 /** With these, another missing name is another fault. A missing file is left out, because its path may differ at each request. */
 const MISSING_BY_NAME: readonly string[] = ['missing-variable', 'missing-module', 'missing-library', 'missing-program'];

@@ -166,15 +166,15 @@ it('a kill is no longer the cause once the next process exits by itself', async 
   expect(named()).toEqual([undefined]);
 });
 
-it('a kill is no longer the cause once the next process fails with a new error', async () => {
+it.each(['new-error', 'not-listening'])('a kill is no longer the cause once the next process fails with %s', async (name) => {
   const { crash, fail, pass, causes, agent } = await site({ restartCures: false });
   fail('n1', { ...LEAK, name: 'signalled', confidence: 'likely' });
   crash();
   await pass(0.5);
   expect(agent.engine.incidents()).toMatchObject([{ rootCause: { name: 'signalled' } }]);
-  causes.set('n1', { ...LEAK, name: 'new-error', confidence: 'likely' });
+  causes.set('n1', { ...LEAK, name, confidence: 'likely' });
   await pass(20);
-  expect(agent.engine.incidents()).toMatchObject([{ rootCause: { name: 'new-error' } }]);
+  expect(agent.engine.incidents()).toMatchObject([{ rootCause: { name } }]);
 });
 
 it('a cause that is found after the page follows it, once', async () => {

@@ -17,6 +17,8 @@ const NEIGHBOURS_CHANGES_MAX = 3;
 function topicOfFact({ kind, subject, code, values, quote = [] }: BaseFact): string {
   if (kind === 'change') return `${code} ${JSON.stringify(values)}`;
   if (kind === 'error' || kind === 'output') return `${subject} ${templateOf(quote[0] ?? '')}`;
+  // A later look may tell the same difference in better words.
+  if (kind === 'difference') return `${subject} ${code?.split('.')[1]}`;
   return `${subject} ${kind === 'probe' ? kind : code}`;
 }
 

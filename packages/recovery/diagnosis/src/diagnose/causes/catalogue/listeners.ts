@@ -25,7 +25,8 @@ export const notListening: CauseEntry = {
     if (ports === undefined || probe?.outcome !== 'refused') return undefined;
     const { gone = [], added = [] } = picture === undefined ? {} : movedListenersIn(picture);
     const probed = gone.find((each) => portOf(each) === ports.probed);
-    if (probed !== undefined && added.length > 0)
+    // A program that is still starting may have opened only a random port in place of its last one.
+    if (probed !== undefined && added.length >= gone.length)
       return {
         summary: say('cause.not-listening.moved', { listeners: added.slice(0, 3), probed }),
         support: 'observed',
