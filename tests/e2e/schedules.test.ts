@@ -16,25 +16,23 @@ test('the run of a lost host is paged, and the job goes on elsewhere without an 
   // The first run that finds the file hangs.
   const command = ['sh', '-c', 'if rm hang 2>/dev/null; then echo hangs >> runs; exec sleep 600; fi; echo done >> runs'];
   const fleet = await ChangingFleet.open({ others: { report: { command, schedule: '*/3 * * * * *' } }, pages: PAGES });
-  const runs = async (): Promise<readonly { host: string; outcome?: string; dueAt: number }[]> =>
-    JSON.parse(await fleet.succeed('b', 'job runs report --json')).runs;
+  const runsSeenBy = async (host: string): Promise<readonly { host: string; outcome?: string; dueAt: number }[]> =>
+    JSON.parse(await fleet.succeed(host, 'job runs report --json')).runs;
   await expect.poll(() => linesOf(fleet, 'runs'), PATIENCE).toContain('done');
   fleet.write('hang', '');
   await expect.poll(() => linesOf(fleet, 'runs').at(-1), PATIENCE).toBe('hangs');
-  expect((await runs()).at(-1)).toMatchObject({ host: 'a' });
-  expectFailure(await fleet.on('c', 'job run report'), 1, /has been running on a/);
+  const { host: lost, dueAt } = (await runsSeenBy('a')).at(-1)!;
+  const survivor = lost === 'b' ? 'c' : 'b';
+  expectFailure(await fleet.on(survivor, 'job run report'), 1, new RegExp(`has been running on ${lost}`));
 
-  await fleet.lose('a');
-  await expect.poll(() => pagesOf(fleet), PATIENCE).toEqual([expect.stringContaining('host a was lost during its run')]);
+  await fleet.lose(lost);
+  await expect.poll(() => pagesOf(fleet), PATIENCE).toEqual([expect.stringContaining(`host ${lost} was lost during its run`)]);
   expect(linesOf(fleet, 'runs').at(-1)).toBe('hangs');
   await expect.poll(() => pagesOf(fleet).slice(1), PATIENCE).toEqual([expect.stringContaining('resolved: the job report')]);
-  const [lost, next, ...later] = await runs();
-  expect([lost, next].toSorted((left, right) => left!.dueAt - right!.dueAt)).toMatchObject([
-    { host: 'a', outcome: 'unknown' },
-    { outcome: 'succeeded' },
-  ]);
-  const dueTimes = [lost, next, ...later].map((run) => run!.dueAt);
-  expect(new Set(dueTimes).size).toBe(dueTimes.length);
+  const runs = await runsSeenBy(survivor);
+  const since = runs.filter((run) => run.dueAt >= dueAt);
+  expect(since.slice(0, 2)).toMatchObject([{ host: lost, outcome: 'unknown' }, { outcome: 'succeeded' }]);
+  expect(new Set(runs.map((run) => run.dueAt)).size).toBe(runs.length);
 });
 
 test('a single machine runs, pages, pauses and deploys its jobs without a store', { timeout: 200_000 }, async () => {
@@ -57,7 +55,7 @@ test('a single machine runs, pages, pauses and deploys its jobs without a store'
   await reknit('up -d -f reknit.yaml');
   await expect.poll(() => linesOf(bench, 'ticks').length, PATIENCE).toBeGreaterThan(1);
   await reknit('pause tick --for 10m');
-  expect(await reknit('status')).toMatch(/report +0 0 29 feb \* Europe\/Berlin +none yet[\s\S]*held\s+back/);
+  expect(await reknit('status')).toMatch(/held\s+back[\s\S]*report +0 0 29 feb \* Europe\/Berlin +none yet/);
   const ticks = linesOf(bench, 'ticks').length;
 
   declare('echo "Error: connect ECONNREFUSED 127.0.0.1:1" >&2; exit 3');

@@ -196,7 +196,10 @@ function aboutBoth(
   { components = [], watch }: Pick<OpenSettings, 'components' | 'watch'>,
   dataDir: string,
 ): string {
-  const declared = [...components.map(({ name, instances }) => `${name} × ${instances}`), ...(watch ? ['the watch'] : [])];
+  const declared = [
+    ...components.map(({ name, instances, schedule }) => (schedule ? name : `${name} × ${instances}`)),
+    ...(watch ? ['the watch'] : []),
+  ];
   if (hasCluster(layout)) return [describeLayout(layout, dataDir), ...declared].join(' · ');
   return [...(declared.length === 0 ? ['no components on this host'] : declared), dataDir].join(' · ');
 }

@@ -43,7 +43,7 @@ export function createScheduler(
     ...{ ...schedules, runtime, host: name, store: host.store },
     whyNotShared: () => whyNoSchedules(host),
     heldBy(job, isDue) {
-      const held = whyRestrained(host, job) ?? whyDeployHolds(job) ?? whyPausedElsewhere(health?.fleet?.hosts() ?? [], job);
+      const held = whyRestrained(host, name, job) ?? whyDeployHolds(job) ?? whyPausedElsewhere(health?.fleet?.hosts() ?? [], job);
       const known = held === undefined && isDue ? evidence() : undefined;
       if (known === undefined) return held;
       if (known.hosts.length > 1 && runtime.clock.now() - beganAt < HEARD_WITHIN_MS) return say('schedule.starting');
@@ -56,7 +56,7 @@ export function createScheduler(
   });
 }
 
-function whyRestrained(host: HostContext, { name }: DeclaredJob): Said | undefined {
+function whyRestrained(host: HostContext, hostName: string, { name }: DeclaredJob): Said | undefined {
   const view = {
     at: host.stamp(),
     policy: DEFAULT_POLICY,
@@ -65,7 +65,7 @@ function whyRestrained(host: HostContext, { name }: DeclaredJob): Said | undefin
   };
   const reasons = whyNot('start', { subject: subjectOfRuns(name), asker: 'engine', view: { ...view, condition: 'down' } });
   const reason = reasons.find(({ kind }) => kind === 'maintenance' || kind === 'observe' || kind === 'kill-switch');
-  return reason && said(reason);
+  return reason?.kind === 'maintenance' ? say('schedule.paused-on', { host: hostName }) : reason && said(reason);
 }
 
 /** The pause of a job holds on all hosts, wherever it was typed. That of a whole host leaves the runs to the others. */
