@@ -25,6 +25,7 @@ const FOREIGN: readonly string[] = [
   ...['user name', 'user name is empty', 'authentication failed', 'authentication is not enabled', 'permission denied'],
   ...['invalid auth token', 'revision of auth store is old', 'requested lease not found'],
   'No such file or directory',
+  ...['in transaction', 'Waiting for'],
   ...['no space left', 'no space left on device', 'output error', 'invalid value', 'bad port', 'Protocol error'],
 ];
 /** Fixed formats: a challenge, the default name of an agent, and the prefix of a member's error. */

@@ -48,6 +48,10 @@ describe.runIf(process.geteuid?.() === 0 && existsSync(SERVER))('a real MariaDB'
     ['tcp', { outcome: 'good' }],
     ['http', { outcome: 'bad', code: 'probe.speaks-mysql' }],
     ['grpc', { outcome: 'bad', code: 'probe.speaks-mysql' }],
+    ['login', { outcome: 'good', code: 'login.denied' }],
+    ['login with TLS', { outcome: 'good', code: 'login.incompatible' }],
+    ['login of PostgreSQL', { outcome: 'good', code: 'login.incompatible' }],
+    ['login of Redis', { outcome: 'good', code: 'login.incompatible' }],
     ['examiner', [{ reach: 'accepted' }]],
   ])('admits its clients after 150 questions by %s', async (way, answer) => {
     expect(await ask(way, 150)).toMatchObject(answer);

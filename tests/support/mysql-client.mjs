@@ -7,11 +7,17 @@ import { askProbe } from '../../packages/drivers/programs/dist/probes/ask-probe.
 const [way, address, times] = process.argv.slice(2);
 const [host, port] = address.split(':');
 const expired = { headline: 'Error: certificate has expired', lines: ['Error: certificate has expired'], source: 'log' };
+const logIn = (fields) =>
+  askProbe({ kind: 'tcp', name: way, address, login: { server: 'mysql', address, user: 'app', ...fields } }, 60_000);
 const WAYS = {
   tcp: () => askProbe({ kind: 'tcp', name: way, address }, 60_000),
   http: () =>
     askProbe({ kind: 'http', name: way, url: `http://${address}/`, method: 'GET', headers: {}, expectStatus: [] }, 60_000),
   grpc: () => askProbe({ kind: 'grpc', name: way, address, service: '' }, 60_000),
+  login: () => logIn({}),
+  'login with TLS': () => logIn({ tls: { serverName: 'other.test' } }),
+  'login of PostgreSQL': () => logIn({ server: 'postgres' }),
+  'login of Redis': () => logIn({ server: 'redis' }),
   examiner: () => collectPeers([expired], { seen: [address], declared: [], probed: [], outgoing: [], usual: [] }),
   bare: () =>
     new Promise((resolve) =>

@@ -37,5 +37,6 @@ export type { CertificateFiles } from './schema/tls.js';
 export { parseBytes } from './schema/units.js';
 export type { Watch, WatchSettings } from './schema/watch.js';
 export { slowDigest } from './slow-digest.js';
+export { type Environment, placeOf, storedIn, textFrom } from './stored-values.js';
 export { fillIn, proxyNameOf, subjectsOf, VARIABLES, variablesIn } from './variables.js';
 export type { Problem } from './yaml/reader.js';

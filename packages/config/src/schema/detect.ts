@@ -1,6 +1,7 @@
 // `detect:` and `verify:`. The kind of an entry is given by the field that it has, such as `http` or `log`.
 import { type DetectSpec, type ProbeSpec, parseThreshold, type VerifySpec } from '@reknit/diagnosis';
 import * as v from 'valibot';
+import { LOGINS } from './logins.js';
 import { absolute } from './paths.js';
 import { every, name, PROBES, probeTiming, timeout, tls, url } from './probes.js';
 import { duration, PORT, parsed, pattern, template, text, whole } from './scalars.js';
@@ -26,8 +27,11 @@ function entry<Value>(expected: string, kinds: Readonly<Record<string, Schema<Va
   });
 }
 
-const forEachProbe = <Value>(schemaOf: (probe: Group<ProbeSpec>, kind: string) => Schema<Value>): Record<string, Schema<Value>> =>
-  Object.fromEntries(Object.entries(PROBES).map(([kind, probe]) => [kind, schemaOf(probe, kind)]));
+const forEachProbe = <Value>(
+  probes: Readonly<Record<string, Group<ProbeSpec>>>,
+  schemaOf: (probe: Group<ProbeSpec>, kind: string) => Schema<Value>,
+): Record<string, Schema<Value>> =>
+  Object.fromEntries(Object.entries(probes).map(([kind, probe]) => [kind, schemaOf(probe, kind)]));
 
 const threshold = convert(text('a threshold such as "process_resident_memory_bytes > 500MB for 10s"'), (source, given) => {
   const result = parseThreshold(source);
@@ -121,9 +125,9 @@ const disk = convert(
 );
 
 const detectors = entries<DetectSpec>(`a list such as [{ http: "http://127.0.0.1:${PORT}/health", every: 1s }]`, {
-  ...forEachProbe((probe, kind) => {
-    // A command starts a process for each check.
-    const defaults = kind === 'command' ? { every: '10s', slow: '2s' } : { every: '1s', slow: '500ms' };
+  ...forEachProbe({ ...PROBES, ...LOGINS }, (probe, kind) => {
+    // A command starts a process for each check, and a login may.
+    const defaults = kind === 'command' || kind in LOGINS ? { every: '10s', slow: '2s' } : { every: '1s', slow: '500ms' };
     return convert(
       map('a map', { probe: inline(probe), timing: inline(probeTiming(defaults)) }),
       (spec) => spec.probe && spec.timing && { kind: 'probe' as const, probe: spec.probe, ...spec.timing },
@@ -140,7 +144,7 @@ export const detect = storedAs(stored.list(stored.byKind({ probe: { stored: stor
 
 type Verification = VerifySpec['probes'][number] | { readonly soakMs: number };
 
-const SINGLE_PROBES = forEachProbe<VerifySpec['probes'][number]>((fields) =>
+const SINGLE_PROBES = forEachProbe<VerifySpec['probes'][number]>(PROBES, (fields) =>
   convert(map('a map', { probe: inline(fields), timeout: timeout(1) }), ({ probe, ...rest }) => probe && { probe, ...rest }),
 );
 

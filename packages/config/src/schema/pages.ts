@@ -38,7 +38,8 @@ const SOURCES = '{ env: NAME } or { file: PATH }';
 const WORDS = 'a program and its arguments, such as [/usr/local/bin/page, on-call]';
 
 /** A text as it is, or the variable or the file that holds it at the time of its use. `prefix` is put before that. */
-export type ValueSource = string | (({ readonly env: string } | { readonly file: string }) & { readonly prefix?: string });
+export type ValueSource = string | StoredValue;
+type StoredValue = ({ readonly env: string } | { readonly file: string }) & { readonly prefix?: string };
 export type HeaderSources = Readonly<Record<string, ValueSource>>;
 
 const VARIABLE_NAME = v.pipe(v.string(), v.regex(/^[A-Za-z_]\w*$/));
@@ -60,7 +61,7 @@ const secretFile: Schema<string> = {
     given.source?.includes('://') ? given.fail('is a URL: expected the path of a file that holds it') : path.read(given, scope),
 };
 
-const reference = named(
+export const storedValue = named(
   'storedValue',
   withKeywords(
     convert(
@@ -69,7 +70,7 @@ const reference = named(
         file: field(secretFile, 'A file with the value on one line. It is read at each use.'),
         prefix: field(text('a text, such as "Bearer "'), 'A text that is put before the value.'),
       }),
-      ({ env, file, ...rest }, given): ValueSource | undefined => {
+      ({ env, file, ...rest }, given): StoredValue | undefined => {
         if (given.get('env').isPresent === given.get('file').isPresent) return given.fail(`is wrong: expected either ${SOURCES}`);
         if (env !== undefined) return { env, ...rest };
         return file === undefined ? undefined : { file, ...rest };
@@ -89,7 +90,7 @@ const storedSource = v.union(
 );
 
 const source = (expected: string, shape: v.GenericSchema, isRight: (text: string) => boolean): Schema<ValueSource> =>
-  either({
+  either<ValueSource>({
     other: {
       expected,
       shape,
@@ -102,7 +103,7 @@ const source = (expected: string, shape: v.GenericSchema, isRight: (text: string
         return value;
       },
     },
-    map: storedAs(storedSource, reference),
+    map: storedAs(storedSource, storedValue),
   });
 
 const url = storedAs(

@@ -104,7 +104,7 @@ export const timeout = (minMs: Millis) =>
   field(duration({ minMs }), 'A later answer is a failure.', { as: 'timeoutMs', default: '5s' });
 
 export const every = (fallback: string, minMs: Millis = 50) =>
-  field(duration({ minMs }), 'The time between two checks. The longer default is that of `command` and `disk`.', {
+  field(duration({ minMs }), 'The time between two checks. The longer default is that of `command`, `disk` and the databases.', {
     as: 'everyMs',
     default: fallback,
   });
@@ -142,7 +142,7 @@ export const probeTiming = (defaults: { readonly every: string; readonly slow: s
       timeout: timeout(10),
       slow: field(
         duration({ minMs: 10 }),
-        'Slower answers are reported, and nothing is done about them. The longer default is that of `command`.',
+        'Slower answers are reported, and nothing is done about them. The longer default is that of `command` and the databases.',
         {
           as: 'slowMs',
           default: defaults.slow,

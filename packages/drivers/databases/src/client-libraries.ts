@@ -7,6 +7,8 @@ export interface UnloadedClient {
   readonly reason: string;
 }
 
+export class ClientUnavailable extends Error {}
+
 const failures: Map<string, string> = new Map();
 
 /** Each call tries again. @param load resolves to the class of the client, which an empty or cut file does not define */
@@ -19,7 +21,7 @@ export async function loadClient<Client>(database: string, load: () => Promise<C
   } catch (cause) {
     const reason = messageOf(cause).split('\n')[0]!;
     failures.set(database, reason);
-    throw new Error(`Reknit cannot load its client for ${database}: ${reason}`, { cause });
+    throw new ClientUnavailable(`Reknit cannot load its client for ${database}: ${reason}`, { cause });
   }
 }
 

@@ -13,7 +13,7 @@ export {
   settingsToRead,
 } from './backup-histories.js';
 export { checkDisks } from './check-disks.js';
-export { loadClient, unloadedClients } from './client-libraries.js';
+export { ClientUnavailable, loadClient, unloadedClients } from './client-libraries.js';
 export { DataVolume } from './data-volume.js';
 export {
   type Account,
@@ -55,3 +55,4 @@ export {
   USE_SCRATCH,
 } from './scratch-disk.js';
 export { type LinkedData, requireOwnLinks } from './shared-links.js';
+export { untilFirstLiteral } from './statements.js';

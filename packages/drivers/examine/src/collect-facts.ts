@@ -199,10 +199,8 @@ export class FactCollection {
     const { probe, answer, tookMs } = this.#probe;
     const path = probe.kind === 'http' ? attempt(() => new URL(probe.url).pathname) : undefined;
     const body = answer.body && readableBody(answer.body);
-    this.#add({
-      probe: { outcome: answer.outcome, detail: answer.detail, body, path, tookMs, usualMs: this.#of.recorder.usualProbeMs },
-      reported: answer.cause,
-    });
+    const { outcome, detail, isImpaired, cause: reported } = answer;
+    this.#add({ probe: { outcome, detail, isImpaired, body, path, tookMs, usualMs: this.#of.recorder.usualProbeMs }, reported });
   }
 
   async #collectErrors(mounts: readonly Mount[]): Promise<void> {

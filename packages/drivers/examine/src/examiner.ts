@@ -332,7 +332,7 @@ export class Examiner {
   #neighbours(): readonly Neighbour[] {
     return [...this.#options.bySubject.keys()].map((name) => {
       const view = this.#viewOf(name);
-      const activity = this.databases.get(name) ?? (() => askUnmanaged(view));
+      const activity = this.databases.get(name) ?? (() => askUnmanaged(view, this.#options.instruments));
       return { view, recorder: this.#recorders.get(name), activity };
     });
   }

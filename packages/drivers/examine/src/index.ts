@@ -10,4 +10,5 @@ export { LogSource, withoutColours } from './log-source.js';
 export { lookAtQueues } from './look-at-queues.js';
 export { MachineChecks, type MachineChecksOptions, type MachineSettings } from './machine/machine-checks.js';
 export type { MachineService } from './machine/survey.js';
+export { programsOf } from './program-kind.js';
 export type { AskedProbe, OwnNetwork, SubjectView, Wiring } from './subject-view.js';

@@ -1,5 +1,5 @@
 // What the titles of PostgreSQL's processes tell, and which causes follow from them.
-import { type CauseFacts, type DependencyFacts, findRootCause } from '@reknit/diagnosis/causes';
+import { type CauseFacts, type DependencyFacts, errorBlocksIn, findRootCause } from '@reknit/diagnosis/causes';
 import { expect, test } from 'vitest';
 import { sessionIn, withLikelyHolders } from '../src/process-titles.js';
 
@@ -33,7 +33,12 @@ const ADDRESS = '127.0.0.1:5432';
 const OWN = [4001, 4002];
 
 /** Each session is its title after the user, and its age in seconds. Its id is its place, counted from 1. */
-function causeWith(titles: readonly (readonly [string, number])[], dependency: Partial<DependencyFacts> = {}, usual = 2) {
+function causeWith(
+  titles: readonly (readonly [string, number])[],
+  dependency: Partial<DependencyFacts> = {},
+  usual = 2,
+  errors: CauseFacts['errors'] = [],
+) {
   const sessions = withLikelyHolders(
     titles.map(([title, age], at) => ({ ...sessionIn(`postgres: app ${title}`)!, id: at + 1, stateMs: 1000 * age })),
   );
@@ -41,7 +46,7 @@ function causeWith(titles: readonly (readonly [string, number])[], dependency: P
   const database = { server: 'PostgreSQL', isFromTitles: true, connections, sessions } as const;
   const facts: CauseFacts = {
     ...{ subject: 'web-1', at: 600_000, state: 'failing', since: 540_000, failedAtStart: false, unserved: 'wait' },
-    ...{ errors: [], disks: [], paths: [], takenPorts: [], setVariables: [], changes: [], history: [] },
+    ...{ errors, disks: [], paths: [], takenPorts: [], setVariables: [], changes: [], history: [] },
     peers: [{ address: ADDRESS, connections: 2, usualConnections: usual, connecting: 0 }],
     waiting: { servers: [], holders: [] },
     dependencies: [
@@ -105,4 +110,14 @@ test('an idle pool is called exhausted only if it has grown, also behind a proxy
   expect(causeWith(idleAt([5001, 5002]), {}, 1)?.code).toBe('cause.pool-exhausted.leak');
   expect(causeWith(idleAt(OWN))?.code).toBe('cause.pool-exhausted.idle');
   expect(causeWith([...idleAt([4001]), ...idleAt([4002], 0.1), ...idleAt([5001])], {}, 1)).toBeUndefined();
+});
+
+test('a leak outranks the errors that have caused it once those have ceased', () => {
+  const errorsAt = (lastAt: number) =>
+    errorBlocksIn(['TypeError: no such account', '    at find (/srv/shop/app.js:14:3)']).map(
+      (block) => ({ ...block, source: 'log', count: 10, countBefore: 0, firstAt: lastAt - 1000, lastAt }) as const,
+    );
+  expect(causeWith(idleAt(OWN), {}, 1, errorsAt(570_000))?.name).toBe('pool-exhausted');
+  expect(causeWith(idleAt(OWN), {}, 2, errorsAt(570_000))?.name).toBe('pool-exhausted');
+  expect(causeWith(idleAt(OWN), {}, 1, errorsAt(599_000))?.name).toBe('new-error');
 });

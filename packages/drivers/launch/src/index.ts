@@ -11,5 +11,5 @@ export {
   spawnAs,
   withFileLimit,
 } from './launch.js';
-export { declaredSecretsOf, Secrets, secretsIn, type Variable } from './secrets.js';
+export { declaredSecretsOf, loginPasswordsOf, Secrets, secretsIn, type Variable } from './secrets.js';
 export { findMissingProgram, isClosedTo, startObstacle, withAncestors } from './start-obstacle.js';

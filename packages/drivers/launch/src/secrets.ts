@@ -1,6 +1,7 @@
 // The values that must not be shown of each instance: those of its `env` and its command line, and those that its env files held whenever they were read.
 import { createRedactor, type Redactor, secretsInCommand } from '@reknit/base';
 import { type Coded, cleanedValues } from '@reknit/base/codes';
+import type { Login } from '@reknit/diagnosis';
 import { ADDRESS_VARIABLE } from '@reknit/kinds';
 import type { ProcessInstance } from './instantiate.js';
 import { envFileEntries } from './launch.js';
@@ -20,6 +21,12 @@ export const declaredSecretsOf = ({ env, command, args }: ProcessInstance): read
   ...secretsIn(env),
   ...secretsInCommand([command, ...args]),
 ];
+
+/** Returns where the probes of these components keep the passwords of their logins. */
+export const loginPasswordsOf = (
+  components: readonly Partial<Pick<ProcessInstance, 'detect'>>[],
+): readonly NonNullable<Login['password']>[] =>
+  components.flatMap(({ detect = [] }) => detect.flatMap((spec) => (spec.kind === 'probe' && spec.probe.login?.password) || []));
 
 export class Secrets {
   /** A subject whose values can change while it runs enters here what adds the new ones. */

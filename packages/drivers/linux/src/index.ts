@@ -47,18 +47,18 @@ export { type SocketEntry, type SocketFamily, SocketTables } from './network/soc
 export { WHITE_SPACE_HINT } from './password-hint.js';
 export { askGrpc } from './probes/ask-grpc.js';
 export { askHttp } from './probes/ask-http.js';
-export { askTcp } from './probes/ask-tcp.js';
+export { askTcp, endpointOf } from './probes/ask-tcp.js';
 export { askCertificate, type Certificate, certificateIn, probedCertificate, type TlsAddress } from './probes/certificates.js';
 export { serverAt } from './probes/greetings.js';
 export { Heartbeat, heartbeatProbe, probedPort, toleratedSilence, withoutProbe } from './probes/heartbeat.js';
 export { type HttpAnswer, type HttpQuestion, httpAsk } from './probes/http-request.js';
 export { createLogTail } from './probes/log-tail.js';
-export { SPEAKS_MYSQL, timedOut } from './probes/no-answer.js';
+export { REFUSED, SPEAKS_MYSQL, timedOut } from './probes/no-answer.js';
 export { addressOf } from './probes/probe-address.js';
 export { recordingProbes } from './probes/probe-records.js';
 export { measuringRoom } from './probes/room.js';
 export { scrape } from './probes/scrape.js';
-export type { TlsOptions } from './probes/tls.js';
+export { type TlsOptions, tlsOptions } from './probes/tls.js';
 export { type Account, resolveAccount } from './processes/accounts.js';
 export {
   type CgroupVersion,

@@ -111,18 +111,23 @@ export interface Configured {
 export function writeSettings(site: Site, { data, control, base }: Configured): void {
   const { layout } = site;
   const ofUser = base ?? userSettings(layout, join(data, 'postgresql.conf'));
-  const limits = atLeast(chosenSettings(site, ofUser), control === undefined ? new Map() : floorForStart(layout, control));
+  const limits = atLeast(
+    limitsIn(chosenSettings(site, ofUser), majorOf(data)),
+    control === undefined ? new Map() : floorForStart(layout, control),
+  );
   writeGenerated(layout, 'postgresql.conf', settingsTextOf(site, ofUser, limits));
 }
 
 /** Returns the limits of the present or last process. Version 0.2 had none on the command line. */
 const startedLimits = (layout: Layout): Values =>
-  limitsIn(new Map([...readSettings(layout, configFile(layout)), ...startOptions(layout)]));
+  limitsIn(new Map([...readSettings(layout, configFile(layout)), ...startOptions(layout)]), majorOf(layout.data));
+
+export const chosenLimits = (site: Site): Values => limitsIn(chosenSettings(site), majorOf(site.layout.data));
 
 /** Whether a start as the primary would lower a limit. */
 export const hasLowerLimits = (site: Site): boolean =>
   fs.existsSync(configFile(site.layout)) &&
-  attempt(() => lowerLimits(chosenSettings(site), startedLimits(site.layout)).length > 0) === true;
+  attempt(() => lowerLimits(chosenLimits(site), startedLimits(site.layout)).length > 0) === true;
 
 export const runningSettingsText = (site: Site): string =>
   settingsTextOf(site, userSettings(site.layout), startedLimits(site.layout));

@@ -18,19 +18,28 @@ const LIMITS: ReadonlyMap<string, readonly [number, string]> = new Map([
 
 export const isLimit = (name: string): boolean => LIMITS.has(name);
 
-export const limitsIn = (values: Values): Values =>
-  new Map([...LIMITS].map(([name, [usual]]) => [name, values.get(name) ?? `${usual}`]));
+/** PostgreSQL 19 sizes its table of locks more tightly, and has doubled this default to make up for that. */
+const DEFAULTS_SINCE_19: Values = new Map([['max_locks_per_transaction', '128']]);
+
+/** Returns all limits, with the defaults of that version for those that `values` leaves out. */
+export const limitsIn = (values: Values, major: number): Values =>
+  new Map(
+    [...LIMITS].map(([name, [usual]]) => [
+      name,
+      values.get(name) ?? (major >= 19 ? DEFAULTS_SINCE_19.get(name) : undefined) ?? `${usual}`,
+    ]),
+  );
 
 /** Returns the limits with which the latest WAL of the data was written. */
 export const limitsOfWal = (control: ControlData): Values =>
   new Map([...LIMITS].map(([name, [, label]]) => [name, control.field(label)]));
 
-/** Returns the names of the limits that are lower in `values`. */
-export const lowerLimits = (values: Values, than: Values): readonly string[] =>
-  [...limitsIn(values)].filter(([name, value]) => Number(value) < Number(than.get(name))).map(([name]) => name);
+/** Returns the names of the limits that are lower in `limits`. */
+export const lowerLimits = (limits: Values, than: Values): readonly string[] =>
+  [...LIMITS.keys()].filter((name) => Number(limits.get(name)) < Number(than.get(name)));
 
-export const atLeast = (values: Values, floor: Values): Values =>
-  new Map([...limitsIn(values), ...lowerLimits(values, floor).map((name) => [name, floor.get(name)!] as const)]);
+export const atLeast = (limits: Values, floor: Values): Values =>
+  new Map([...limits, ...lowerLimits(limits, floor).map((name) => [name, floor.get(name)!] as const)]);
 
 /** Returns the lowest limits with which the next process can start. */
 export function floorForStart(layout: Layout, control: ControlData): Values {

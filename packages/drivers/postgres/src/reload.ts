@@ -13,7 +13,7 @@ import { GENERATED, type Generated, isGeneratedFrom, writeGenerated } from './ge
 import { isLimit, limitsIn, lowerLimits } from './limits.js';
 import { sqlText } from './names.js';
 import { writeStandalone } from './standalone.js';
-import { ToolFailure } from './tools.js';
+import { MAJOR_MIN, ToolFailure } from './tools.js';
 
 type Running = Omit<Inspected, 'status'>;
 
@@ -42,7 +42,8 @@ const changesStart = (before: PostgresSettings, after: PostgresSettings): boolea
 
 export function costOf(before: PostgresSettings, after: PostgresSettings): DatabaseUpdate {
   if (before.data !== after.data || before.bin !== after.bin) return 'restart';
-  const [old, next] = [limitsIn(valuesOf(before)), limitsIn(valuesOf(after))];
+  // A plan does not know the version. If that misjudges a default, the replicas keep their higher limit and ask for another restart.
+  const [old, next] = [limitsIn(valuesOf(before), MAJOR_MIN), limitsIn(valuesOf(after), MAJOR_MIN)];
   if (lowerLimits(next, old).length > 0 && lowerLimits(old, next).length === 0) return 'restart-primary-first';
   const needsRestart = (name: string): boolean =>
     isLimit(name) || PINNED.includes(name) || NEEDS_RESTART.some((pattern) => pattern.test(name));

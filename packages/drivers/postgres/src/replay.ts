@@ -25,13 +25,17 @@ const LOCK = query(
       is not distinct from (wanted.locktype, wanted.database, wanted.relation, wanted.objid))`,
 );
 
+const PIN = query('pins a page', 'xact_start is not null');
+
 /** The keys are wait events of the process that replays. Only for a lock does PostgreSQL say for whom it waits. */
 const OBSTACLES: ReadonlyMap<string | null, Obstacle> = new Map([
   ['RecoveryPause', { cause: 'pg_wal_replay_pause()', removal: 'select pg_wal_replay_resume() where pg_is_in_recovery()' }],
   ['relation', LOCK],
   ['object', LOCK],
   ['RecoveryConflictSnapshot', query('needs rows which the primary has removed', 'backend_xmin is not null')],
-  ['BufferPin', query('pins a page', 'xact_start is not null')],
+  ['BufferPin', PIN],
+  // PostgreSQL 19 has renamed it.
+  ['BufferCleanup', PIN],
   ['RecoveryConflictTablespace', query('uses a dropped tablespace', 'xact_start is not null')],
 ]);
 

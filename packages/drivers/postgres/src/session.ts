@@ -1,8 +1,9 @@
 // One connection to a server. Every statement has a time limit, after which the connection is closed.
 import { Socket } from 'node:net';
+import type { PeerCertificate } from 'node:tls';
 import { type Millis, pollFor } from '@reknit/base';
 import { loadClient } from '@reknit/databases';
-import { answerTimeout } from '@reknit/linux';
+import { answerTimeout, type TlsOptions } from '@reknit/linux';
 import type { Call } from '@reknit/model';
 import type Client from 'pg/lib/client.js';
 import { AGENT_USER, REPLICATION_USER } from './names.js';
@@ -15,8 +16,13 @@ export interface SessionOptions {
   readonly database?: string;
   readonly password?: string;
   readonly isEncrypted?: boolean;
-  /** A WAL sender does not count against max_connections. It takes SQL too, but no parameters. */
-  readonly as: 'wal-sender' | 'client';
+  /** It takes the place of `isEncrypted`, which accepts any certificate. */
+  readonly tls?: TlsOptions;
+  /**
+   * A WAL sender does not count against max_connections. It takes SQL too, but no parameters. A guest has few privileges on a
+   * server that Reknit does not manage, and sees the settings that its clients get.
+   */
+  readonly as: 'wal-sender' | 'client' | 'guest';
   readonly name?: string;
   /** The session gets default_transaction_read_only as a client would. */
   readonly keepsReadOnly?: boolean;
@@ -34,6 +40,8 @@ const OPTIONS = [
   'statement_timeout=0',
   'default_transaction_isolation=read\\ committed',
 ];
+/** A statement that waits for a lock on the catalogue fails before the probe's default timeout. */
+const GUEST_OPTIONS = ['search_path=pg_catalog', 'statement_timeout=3000'];
 /** Only a superuser may set these. Without them, the agent's two questions a second could fill the log. */
 export const QUIET: readonly string[] = [
   'log_statement=none',
@@ -57,6 +65,10 @@ function socketTo(path: string): Socket {
   return Object.assign(socket, { connect: () => connect(path) });
 }
 
+/** pg replaces the name that a certificate must have by that of the host. */
+const expecting = (name: string) => (_host: string, certificate: PeerCertificate) =>
+  process.getBuiltinModule('node:tls').checkServerIdentity(name, certificate);
+
 export class Session {
   readonly #client: Client;
   #queue: Promise<unknown> = Promise.resolve();
@@ -68,7 +80,7 @@ export class Session {
   }
 
   static async open(
-    { as, name = 'reknit', password, isEncrypted, keepsReadOnly, ...to }: SessionOptions,
+    { as, name = 'reknit', password, isEncrypted, tls, keepsReadOnly, ...to }: SessionOptions,
     limit: Limit,
   ): Promise<Session> {
     const PgClient = await loadClient('PostgreSQL', async () => (await import('pg/lib/client.js')).default);
@@ -86,11 +98,13 @@ export class Session {
       password: () =>
         password ??
         Promise.reject(Object.assign(new Error(`pg_hba.conf asks ${to.user} for a password`), { code: NOT_ADMITTED })),
-      ssl: isEncrypted === true && { rejectUnauthorized: false },
+      ssl: tls
+        ? { ...tls, ...(tls.servername && { checkServerIdentity: expecting(tls.servername) }) }
+        : isEncrypted === true && { rejectUnauthorized: false },
       sslnegotiation: 'postgres',
       replication: as === 'wal-sender' ? 'database' : 'false',
       application_name: name,
-      options: options.map((option) => `-c ${option}`).join(' '),
+      options: (as === 'guest' ? GUEST_OPTIONS : options).map((option) => `-c ${option}`).join(' '),
     });
     const session = new Session(client);
     await session.#limited(client.connect(), limit).catch((error: unknown) => {

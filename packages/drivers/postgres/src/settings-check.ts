@@ -2,11 +2,11 @@
 import { readRules } from './access-rules.js';
 import type { Findings, Inspected } from './check.js';
 import type { Values } from './config-file.js';
-import { chosenSettings, inheritable, startOptions } from './configuration.js';
+import { chosenLimits, chosenSettings, inheritable, startOptions } from './configuration.js';
 import { awaitingRestart } from './configuration-keeper.js';
 import { whyRefused } from './fields.js';
 import { digestOf } from './generated-file.js';
-import { isLimit, limitsIn, limitsOfWal, lowerLimits } from './limits.js';
+import { isLimit, limitsOfWal, lowerLimits } from './limits.js';
 import { sqlText } from './names.js';
 import { readControlData } from './tools.js';
 
@@ -25,7 +25,7 @@ interface Setting {
 export async function checkSettings(inspected: Inspected): Promise<Findings> {
   const { site, server, call } = inspected;
   const chosen = chosenSettings(site);
-  const names = [...chosen.keys(), ...limitsIn(chosen).keys()];
+  const names = [...chosen.keys(), ...chosenLimits(site).keys()];
   const rows = await server.query<Setting>(
     `select lower(name) as name, current_setting(name) as value, source, vartype = 'string' as "isText",
       reset_val = boot_val as "isDefault" from pg_settings where lower(name) in (${names.map(sqlText)})`,
@@ -67,13 +67,14 @@ async function checkStartValues(inspected: Inspected, chosen: Values, running: V
   }
   const waitsForApply = (values: Values): boolean => values.get('synchronous_commit')?.toLowerCase() === 'remote_apply';
   const options = startOptions(site.layout);
+  const wanted = chosenLimits(site);
   const pending = [
-    ...lowerLimits(running, limitsIn(chosen)),
+    ...lowerLimits(running, wanted),
     ...(options.has('synchronous_commit') && waitsForApply(options) !== waitsForApply(chosen) ? ['synchronous_commit'] : []),
   ];
-  const higher = lowerLimits(chosen, running).map(
+  const higher = lowerLimits(wanted, running).map(
     (name) =>
-      `${name} is ${running.get(name)} instead of ${limitsIn(chosen).get(name)}, because the primary must have the lower value first: give all instances the same one, and run  reknit restart ${site.instance.component}`,
+      `${name} is ${running.get(name)} instead of ${wanted.get(name)}, because the primary must have the lower value first: give all instances the same one, and run  reknit restart ${site.instance.component}`,
   );
   return [...(pending.length === 0 ? [] : [awaitingRestart(site, pending)]), ...higher];
 }

@@ -12,7 +12,7 @@ import type { Layout } from './layout.js';
 import { until } from './session.js';
 import { parseLsn } from './timelines.js';
 
-const MAJOR_MIN = 13;
+export const MAJOR_MIN = 13;
 const PROGRAMS = ['postgres', 'initdb', 'pg_basebackup', 'pg_rewind', 'pg_controldata', 'pg_waldump'] as const;
 const TOOL_VARIABLE = 'REKNIT_POSTGRES_TOOL';
 const OUTPUT_CHARACTERS_MAX = 16_384;

@@ -2,7 +2,7 @@
 import { messageOf } from '@reknit/base';
 import type { MessageCode } from '@reknit/base/codes';
 import { loadClient } from '@reknit/databases';
-import { type Endpoint, textOfEndpoint, WHITE_SPACE_HINT } from '@reknit/linux';
+import { type Endpoint, type TlsOptions, textOfEndpoint, WHITE_SPACE_HINT } from '@reknit/linux';
 import type { Redis } from 'ioredis';
 import { causeOf } from './refusals.js';
 
@@ -13,6 +13,9 @@ export interface Login {
   /** It is empty for a server without a password. */
   readonly password: string;
 }
+
+/** The address may be the path of a socket. */
+type Place = Endpoint & { readonly tls?: TlsOptions | undefined };
 
 /** It has no `cause`, because the client's errors carry the arguments of their command, which may be a password. */
 export class RedisError extends Error {
@@ -48,7 +51,7 @@ async function loadLibrary(): Promise<typeof Redis> {
 }
 
 export class Connection {
-  readonly #endpoint: Endpoint;
+  readonly #endpoint: Place;
   readonly #logins: () => AsyncIterable<Login> | Iterable<Login>;
   readonly #name: string | undefined;
   #client: Redis | undefined;
@@ -63,7 +66,7 @@ export class Connection {
    * @param logins they are tried in turn
    * @param name CLIENT LIST shows it, and `maxmemory-clients` does not evict a connection that has one
    */
-  constructor(endpoint: Endpoint, logins: () => AsyncIterable<Login> | Iterable<Login>, name?: string) {
+  constructor(endpoint: Place, logins: () => AsyncIterable<Login> | Iterable<Login>, name?: string) {
     this.#name = name;
     this.#endpoint = endpoint;
     this.#logins = logins;
@@ -130,9 +133,10 @@ export class Connection {
     library ??= loadLibrary();
     const Redis = await library;
     if (this.#isClosed) throw new RedisError('closed', `the connection to ${textOfEndpoint(this.#endpoint)} was closed`);
+    const { address, port, tls } = this.#endpoint;
     const client = new Redis({
-      host: this.#endpoint.address,
-      port: this.#endpoint.port,
+      ...(address.startsWith('/') ? { path: address } : { host: address, port }),
+      ...(tls && { tls }),
       protocol: 2,
       lazyConnect: true,
       connectTimeout: CONNECT_MS_MAX,

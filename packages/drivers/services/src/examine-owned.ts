@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Millis } from '@reknit/base';
+import { said } from '@reknit/base/codes';
 import { subjectsOf } from '@reknit/config';
 import type { ProcessComponent } from '@reknit/kinds';
 import { type ClientsFailed, describeSignal, type Examination, type OwnerReport, type ProcessEnd } from '@reknit/model';
@@ -107,10 +108,11 @@ async function examine(
   await driver.identify(subject);
   const state = driver.stateOf(invocation.process);
   const end = state === 'gone' ? await ended : undefined;
+  const impairment = driver.whyImpaired(subject);
   const symptom =
     state === 'stopped'
       ? 'its process is stopped'
-      : (driver.signals(subject).map(describeSignal)[0] ?? driver.whyImpaired(subject) ?? known);
+      : (driver.signals(subject).map(describeSignal)[0] ?? (impairment && said(impairment).text) ?? known);
   if (end === undefined ? (symptom ?? clients) === undefined : end.isRequested) return {};
   const examination = await driver.examine(subject, {
     onset: clients?.since ?? Date.now(),

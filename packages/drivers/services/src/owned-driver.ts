@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
-import { say } from '@reknit/base/codes';
+import { say, type Wording } from '@reknit/base/codes';
 import { asUnfinished, steadyStamp } from '@reknit/diagnosis';
 import type { ProcessComponent } from '@reknit/kinds';
 import { heartbeatProbe } from '@reknit/linux';
@@ -139,7 +139,7 @@ export class OwnedDriver implements ExternalDriver {
     return [...this.#instances.signals(subject), ...ofOwner];
   }
 
-  whyImpaired(subject: string): string | undefined {
+  whyImpaired(subject: string): Wording | undefined {
     return this.#service(subject).whyImpaired ?? this.#instances.whyImpaired(subject);
   }
 

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt, readJson } from '@reknit/base';
-import { type Inherit, inheritingFrom, programDigestOf } from '@reknit/launch';
+import { type Inherit, inheritingFrom, loginPasswordsOf, programDigestOf } from '@reknit/launch';
 import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import type { AgentConfig } from './agent-config.js';
@@ -43,5 +43,6 @@ export function inheritanceIn(dataDir: string, environment: NodeJS.ProcessEnv, d
 function ownSecretsOf({ components = [], pages = [], backup }: Declared): readonly string[] {
   const backups = [backup, ...components.map((each) => each.backup)];
   const readsCredentials = backups.some((each) => each?.to.startsWith('s3:') && each.envFile === undefined);
-  return [...OF_THE_STORE, ...pageVariables(pages), ...(readsCredentials ? S3_CREDENTIALS : [])];
+  const ofLogins = loginPasswordsOf(components).flatMap((source) => ('env' in source ? source.env : []));
+  return [...OF_THE_STORE, ...pageVariables(pages), ...ofLogins, ...(readsCredentials ? S3_CREDENTIALS : [])];
 }

@@ -3,12 +3,14 @@ import { spawn } from 'node:child_process';
 import type { Millis } from '@reknit/base';
 import {
   type ChannelSpec,
+  type Environment,
   frontNamesOf,
   type HeartbeatSpec,
   isHeartbeat,
   PAGE_KINDS,
   type PageKind,
   type PageSpec,
+  textFrom,
   type WebhookSpec,
 } from '@reknit/config';
 import type { PageChannel } from '@reknit/health';
@@ -17,7 +19,6 @@ import { sendEmail } from './channels/email.js';
 import { DEFAULT_FORMAT, FORMATS } from './channels/formats/catalogue.js';
 import type { Page, PageFormat } from './channels/formats/format.js';
 import { callUrl, type HttpCall } from './channels/http-call.js';
-import { type Environment, textFrom } from './channels/values.js';
 import { withoutQuotes } from './channels/without-quotes.js';
 
 const COMMAND_TIMEOUT_MS: Millis = 30_000;

@@ -104,6 +104,24 @@ describe('a file that is right', () => {
     ]);
   });
 
+  it('gives a probe with a login a kind that an agent without logins can ask', () => {
+    const file = read(
+      web(
+        'command: ./a',
+        'detect:',
+        '  - { postgres: "127.0.0.1:5432", password: { file: secret }, tls: true, role: primary, replicas: 1 }',
+        '  - { mariadb: /run/mysqld/mysqld.sock, user: root, maxLag: 1m, tls: false }',
+        '  - { redis: "127.0.0.1:6379", password: { env: CACHE } }',
+      ),
+    );
+    const login = { server: 'postgres', user: 'reknit', password: { file: '/srv/shop/secret' }, tls: {}, role: 'primary' };
+    expect(file.components[0]?.detect).toMatchObject([
+      { everyMs: 10_000, probe: { kind: 'tcp', name: 'postgres 127.0.0.1:5432', address: '127.0.0.1:5432', login } },
+      { probe: { kind: 'command', command: 'true', login: { address: '/run/mysqld/mysqld.sock', maxLagMs: 60_000 } } },
+      { probe: { login: { server: 'redis', user: 'default', password: { env: 'CACHE' } } } },
+    ]);
+  });
+
   it('has nodes of the store when it says so, or says nothing of components', () => {
     expect(read('cluster: { nodes: 5, protocol: zab }\n').cluster).toEqual({ nodes: 5, protocol: 'zab' });
     expect(read('nodes: 5\nclientPort: 3379\n').cluster).toEqual({ nodes: 5, clientPort: 3379 });
@@ -149,7 +167,7 @@ describe('a file that is wrong', () => {
       '8:17 components.web.detect[0].http is "127.0.0.1:8001/health": expected a URL such as http://127.0.0.1:${port}/health',
       '8:49 components.web.detect[0].every is 1: expected a duration with its unit, such as 500ms, 1s or 10m, of at least 50ms',
       expect.stringMatching(/^9:16 components\.web\.detect\[1\]\.log is not a valid regular expression: .*Unterminated group/),
-      '10:9 components.web.detect[2] does not say what to check: expected one of http, tcp, grpc, command, metric, log, disk',
+      '10:9 components.web.detect[2] does not say what to check: expected one of http, tcp, grpc, command, postgres, mysql, mariadb, redis, metric, log, disk',
       '12:13 components.db.driver is "oracle": expected process, postgres, redis, an installed package, or a path such as ./driver.mjs',
     ]);
   });
@@ -193,6 +211,12 @@ describe('a file that is wrong', () => {
       web('command: ./a', 'detect: [{ metric: "rss > 5" }]'),
       /url is missing: expected where the metrics are/,
     ],
+    [
+      'a password',
+      web('command: ./a', 'detect: [{ mysql: "a:1", password: sesame }]'),
+      /^(?!.*sesame).*must not be written into/s,
+    ],
+    ['a login in a URL', web('command: ./a', 'detect: [{ redis: "redis://:sesame@a:1" }]'), /^(?!.*sesame).*is a URL/s],
     ['a status', web('command: ./a', 'detect: [{ http: "http://a/", expect: 600 }]'), /a status such as 200/],
     ['a name', 'components: { Web-1: { driver: process, command: a } }', /is not a valid name: expected lower-case/],
     [

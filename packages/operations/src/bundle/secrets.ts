@@ -1,6 +1,7 @@
 // Collects the secrets in a deployment's own files, which neither a bundle nor the dashboard may show.
 import { readFileSync } from 'node:fs';
 import { isPathOrAddress, type KnownSecret, namesSecret, secretsInCommand } from '@reknit/base';
+import { storedIn } from '@reknit/config';
 import {
   agentConfigPath,
   type BackupSettings,
@@ -11,6 +12,7 @@ import {
   readHistory,
 } from '@reknit/host/agent';
 import type { ProcessComponent } from '@reknit/kinds';
+import { loginPasswordsOf } from '@reknit/launch';
 import { readPassword } from '@reknit/members';
 import { keptSecretsIn } from '@reknit/programs';
 import { ownedSecretsOf } from '@reknit/services';
@@ -45,6 +47,11 @@ export async function secretsOf(dataDir: string): Promise<readonly KnownSecret[]
     ...(passwordFile === undefined ? [] : orElse(() => [readPassword(passwordFile)], [])),
     ...[config, ...(config?.components ?? [])].flatMap((each) => backupSecrets(each?.backup, environments)),
     ...(await Promise.all(environments.map((each) => pageSecrets(pages, each)))).flat(),
+    ...(
+      await Promise.all(
+        loginPasswordsOf(components).flatMap((source) => environments.map((each) => storedIn(source, each).catch(() => []))),
+      )
+    ).flat(),
     ...(token === undefined ? [] : [token]),
   ];
 }

@@ -1,5 +1,6 @@
 // Writes the services that were found as a `reknit.yaml`. Probes and repairs are only suggested, because the user must choose them.
 
+import { programsOf } from '@reknit/examine';
 import { isIgnoredService, readFound } from '@reknit/host/agent';
 import {
   createOwners,
@@ -16,6 +17,7 @@ import { readAgentConfig } from '../cluster/layout/agent-config.js';
 import { inOneLine, pagesLines } from './channel-flags.js';
 import { lacksOf, requireOwner } from './lacks.js';
 import { type Calls, seenCalls, withoutCycles } from './seen-calls.js';
+import { suggestionsFor } from './suggested-probes.js';
 import { settingsOfWatch } from './watch-settings.js';
 
 const HEAD = `# The services that "reknit watch" has found. Add probes where you want them. What you remove is found again, unless it is ignored.
@@ -31,8 +33,6 @@ interface Entry {
   /** The components that its owner says it needs. */
   readonly required: readonly string[];
 }
-
-const WEB_PORTS = [80, 3000, 5000, 8000, 8080];
 
 /**
  * Returns the text of the file, and what could not be seen for it.
@@ -63,12 +63,10 @@ export async function declarationText(
               ? []
               : { port, address: `${/^[1-9][\d.]+$/.test(published.host) ? published.host : '127.0.0.1'}:${published.port}` },
           );
-    const web = addresses.find(({ port }) => WEB_PORTS.includes(port));
-    const probe = web === undefined ? addresses[0] && `tcp: "${addresses[0].address}"` : `http: "http://${web.address}/"`;
+    const hasHealthCheck = declared?.hasHealthCheck === true;
+    const remarks = suggestionsFor({ component, programs: programsOf(pidsOf(state)), addresses, hasHealthCheck });
     const needs = services.filter((other) => other.kind === kind && declared?.requires.includes(other.name));
-    const remark =
-      declared?.hasHealthCheck === true ? '    # Its own health check is its probe.' : probe && `    # detect: [{ ${probe} }]`;
-    const lines = [`  ${inOneLine(component)}:`, `    ${kind}: ${inOneLine(name)}`, ...(remark ? [remark] : [])];
+    const lines = [`  ${inOneLine(component)}:`, `    ${kind}: ${inOneLine(name)}`, ...remarks.map((each) => `    # ${each}`)];
     return { component, lines, required: needs.map((other) => other.component) };
   };
   const entries = await Promise.all(services.map(entryOf));

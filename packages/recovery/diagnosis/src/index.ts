@@ -19,7 +19,7 @@ export { LogPattern } from './detect/log-pattern.js';
 export { PeerViews } from './detect/peer-views.js';
 export { extreme, parseSample, samplesNamed } from './detect/prometheus-text.js';
 export { sampleNeighbours } from './detect/sample-neighbours.js';
-export type { DetectSpec, DriverTarget, ProbeSpec, ProbeTiming, Threshold, TlsSpec, VerifySpec } from './detect/spec.js';
+export type { DetectSpec, DriverTarget, Login, ProbeSpec, ProbeTiming, Threshold, TlsSpec, VerifySpec } from './detect/spec.js';
 export { SKEW_MIN_MS, steadyStamp, wallSkew } from './detect/stamp.js';
 export { MetricJudge, parseThreshold } from './detect/threshold.js';
 export { nameOfError } from './diagnose/causes/catalogue/deployment.js';

@@ -3,6 +3,7 @@
 //
 // Only `DriverCore` is required. Each further ability is a small interface, and driver-defaults.ts says what holds without it.
 import type { Millis } from '@reknit/base';
+import type { Wording } from '@reknit/base/codes';
 import type { ProcessIdentity, ProcessState } from '@reknit/runtime';
 import type { Action, ActOutcome, DataLoss, Foresight, Hook, Order, Policy } from './actions.js';
 import type { Answer, Check } from './check.js';
@@ -97,7 +98,7 @@ export interface Inspects {
   /** Returns why its probe proves nothing at present, although it has not failed. */
   whyUnchecked(subject: string): string | undefined;
   /** Returns what is wrong with a process that serves, and that no repair may touch for it. */
-  whyImpaired(subject: string): string | undefined;
+  whyImpaired(subject: string): Wording | undefined;
   /** Returns the mark that the last boot left if it exited by itself. */
   exitMark(subject: string): ExitMark | undefined;
   /** Returns the most informative of its last log lines, shortened. */

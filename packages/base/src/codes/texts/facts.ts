@@ -16,6 +16,7 @@ export const FACTS = {
   'fact.older-line': 'from the end of its log',
   'fact.once': 'once',
   'fact.probe-fails': 'it fails after {took}',
+  'fact.probe-finds': 'its probe is answered in {took}, and finds a problem',
   'fact.probe-passes': 'it passes in {took}',
   'fact.probe-silent': 'no answer within {took}',
   'fact.probe-slow': 'it passes, but takes {took}, usually {usual}',

@@ -16,6 +16,7 @@ export const FACTS = {
   'fact.older-line': '取自日志末尾',
   'fact.once': '一次',
   'fact.probe-fails': '{took} 后失败',
+  'fact.probe-finds': '探针在 {took} 内得到应答，并发现了问题',
   'fact.probe-passes': '通过，用时 {took}',
   'fact.probe-silent': '{took} 内没有应答',
   'fact.probe-slow': '通过，但用时 {took}，平时为 {usual}',

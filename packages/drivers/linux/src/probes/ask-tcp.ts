@@ -9,7 +9,7 @@ import { HOST_BLOCKED, REFUSED, timedOut } from './no-answer.js';
 
 const ACCEPTED: ProbeAnswer = { outcome: 'good', detail: 'accepted' };
 
-/** @param address `host:port`, `[ipv6]:port` */
+/** @param address `host:port`, `[ipv6]:port`, or the path of a socket */
 export async function askTcp(address: string, timeoutMs: Millis): Promise<ProbeAnswer> {
   const server = serverAt(address);
   if (server.isSilent) return timedOut('probe.silent', GREETS_WITHIN_MS);
@@ -39,13 +39,16 @@ function connect(address: string, timeoutMs: Millis, finish: (socket: net.Socket
 }
 
 const outcomeOf = (error: Error): ProbeAnswer =>
-  'code' in error && error.code === 'ECONNREFUSED' ? REFUSED : { outcome: 'silent', detail: error.message };
+  'code' in error && (error.code === 'ECONNREFUSED' || error.code === 'ENOENT')
+    ? REFUSED
+    : { outcome: 'silent', detail: error.message };
 
-function endpointOf(address: string): { readonly host: string; readonly port: number } {
+export function endpointOf(address: string): { readonly host: string; readonly port: number } | { readonly path: string } {
+  if (address.startsWith('/')) return { path: address };
   const { hostname, port } = new URL(`tcp://${address}`);
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
 }
 
 /** The kernel may choose the probed port as the connection's source port if it is free. The socket then connects to itself. */
 const isConnectedToItself = ({ localPort, remotePort, localAddress, remoteAddress }: net.Socket): boolean =>
-  localPort === remotePort && localAddress === remoteAddress;
+  localPort !== undefined && localPort === remotePort && localAddress === remoteAddress;

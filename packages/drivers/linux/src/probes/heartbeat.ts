@@ -21,7 +21,7 @@ export type PacedProbe = Extract<DetectSpec, { readonly kind: 'probe' }>;
 export function heartbeatProbe(detect: readonly DetectSpec[]): PacedProbe | undefined {
   const probes = detect.filter((spec): spec is PacedProbe => spec.kind === 'probe');
   const first = (...kinds: readonly ProbeSpec['kind'][]) => probes.find(({ probe }) => kinds.includes(probe.kind));
-  return first('driver', 'http', 'grpc') ?? first('tcp') ?? probes[0];
+  return first('driver', 'http', 'grpc') ?? probes.find(({ probe }) => probe.login) ?? first('tcp') ?? probes[0];
 }
 
 /** Returns the tolerated silence. A silence counts as the number of failed probes that would have fitted into it. */
@@ -129,7 +129,7 @@ export class Heartbeat {
     if (outcome === 'refused') return 'refused';
     if (outcome !== 'silent') return 'accepted';
     const address = addressOf(probe);
-    if (probe.kind === 'tcp' || address === undefined) return 'no-answer';
+    if ((probe.kind === 'tcp' && probe.login === undefined) || address === undefined) return 'no-answer';
     const connected = await this.#instruments.ask({ kind: 'tcp', name: 'connect', address }, withinMs);
     if (connected.outcome === 'good') return 'accepted';
     return connected.outcome === 'refused' ? 'refused' : 'no-answer';

@@ -5,6 +5,7 @@ import type { ProbeAnswer, ProbeSpec } from '@reknit/diagnosis';
 import { type Inherit, inheritingFrom } from '@reknit/launch';
 import { addressOf, askGrpc, askHttp, askTcp, SPEAKS_MYSQL, serverAt } from '@reknit/linux';
 import { askKind } from '../kinds/ask-kind.js';
+import { proberOf } from '../logins/logins.js';
 import { askCommand } from './ask-command.js';
 
 export async function askProbe(
@@ -21,6 +22,7 @@ export async function askProbe(
 }
 
 function ask(probe: ProbeSpec, timeoutMs: Millis, inherit: Inherit): Promise<ProbeAnswer> {
+  if (probe.login !== undefined) return proberOf(probe.login).ask(timeoutMs);
   switch (probe.kind) {
     case 'http':
       return unlessMysql(addressOf(probe)!, timeoutMs, () => askHttp(probe, timeoutMs));

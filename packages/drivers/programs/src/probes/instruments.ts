@@ -5,6 +5,7 @@ import type { Instruments, ProbeSpec } from '@reknit/diagnosis';
 import type { Inherit } from '@reknit/launch';
 import { createLogReader, createLogTail, measuringRoom, recordingProbes, scrape } from '@reknit/linux';
 import type { Logger } from '@reknit/runtime';
+import { proberOf } from '../logins/logins.js';
 import { askProbe } from './ask-probe.js';
 
 /** @param log is told when the code of a kind starts and stops failing */
@@ -13,6 +14,7 @@ export function createInstruments(log?: Logger, inherit?: Inherit): Instruments 
   return {
     ...probes,
     ...recordingProbes(probes.ask),
+    activityOf: (login) => proberOf(login).activity(),
     scrape,
     tail: createLogTail,
     readLog: createLogReader,

@@ -2,6 +2,7 @@
 // verification, logs, secrets and the examiner. The drivers share one, so a chain of causes can pass from a program to a container.
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
+import { cleaned, codeAndValues, type Wording } from '@reknit/base/codes';
 import { Examiner } from '@reknit/examine';
 import type { ProcessComponent, ProcessRollout } from '@reknit/kinds';
 import { Secrets } from '@reknit/launch';
@@ -155,8 +156,14 @@ export class Instances implements Partial<Driver> {
     return this.options.detectors?.signals(subject) ?? [];
   }
 
-  whyImpaired(subject: string): string | undefined {
-    return this.options.detectors?.whyBlind(subject);
+  whyImpaired(subject: string): Wording | undefined {
+    const { instruments, detectors } = this.options;
+    for (const spec of this.get(subject).instance.detect) {
+      const answer = spec.kind === 'probe' && spec.probe.login ? instruments.recordOf?.(spec.probe)?.answer : undefined;
+      if (answer?.isImpaired)
+        return cleaned({ text: answer.detail, ...codeAndValues(answer) }, (text) => this.redact(subject, text));
+    }
+    return detectors?.whyBlind(subject);
   }
 
   whyNotReady(subject: string): string | undefined {

@@ -5,6 +5,7 @@
 // without asking it: the kernel proves its identity, and a probe only its health.
 import { isDeepStrictEqual } from 'node:util';
 import type { Millis } from '@reknit/base';
+import type { Wording } from '@reknit/base/codes';
 import { digestOf, type ProcessComponent } from '@reknit/kinds';
 import { heartbeatProbe, LAUNCH_VARIABLE } from '@reknit/linux';
 import type {
@@ -260,7 +261,7 @@ export class ProcessDriver implements InstanceDriver {
     return [...this.instances.signals(subject), ...this.#memory.signals(subject)];
   }
 
-  whyImpaired(subject: string): string | undefined {
+  whyImpaired(subject: string): Wording | undefined {
     return this.#memory.describeSpared(subject) ?? this.instances.whyImpaired(subject);
   }
 

@@ -2,10 +2,9 @@
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Millis } from '@reknit/base';
-import { type EmailSpec, isLoopback } from '@reknit/config';
+import { type EmailSpec, type Environment, isLoopback, textFrom } from '@reknit/config';
 import type { Page } from './formats/format.js';
 import { titleOf } from './formats/message.js';
-import { type Environment, textFrom } from './values.js';
 
 /** Some servers delay their greeting on purpose. The other channels wait meanwhile. */
 const STEP_TIMEOUT_MS: Millis = 10_000;

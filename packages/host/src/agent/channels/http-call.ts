@@ -3,10 +3,11 @@
 import { STATUS_CODES } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Millis } from '@reknit/base';
+import type { Environment } from '@reknit/config';
 import { RefusalError } from '@reknit/health';
 import { fetchOutbound, NoRouteError } from '@reknit/outbound';
 import type { PageFormat } from './formats/format.js';
-import { type Destination, type Environment, resolveDestination } from './values.js';
+import { type Destination, resolveDestination } from './values.js';
 
 export interface HttpCall {
   readonly method: 'GET' | 'POST';

@@ -4,8 +4,9 @@
 import type { Millis } from '@reknit/base';
 import type { Coded } from '@reknit/base/codes';
 import type { ProbeOutcome, ReportedCause } from '@reknit/model';
+import type { DatabaseActivity } from '../diagnose/causes/facts.js';
 import type { Room } from './disk-space.js';
-import type { ProbeSpec, TlsSpec } from './spec.js';
+import type { Login, ProbeSpec, TlsSpec } from './spec.js';
 
 export interface ProbeAnswer extends Coded {
   readonly outcome: ProbeOutcome;
@@ -13,6 +14,8 @@ export interface ProbeAnswer extends Coded {
   readonly detail: string;
   /** The subject was not asked, because the code of the probe is still loading or has failed. The outcome is then `good`. */
   readonly skipped?: 'loading' | 'failed';
+  /** The subject answers, and the detail says what is wrong with it or with the probe's settings. No restart cures that. */
+  readonly isImpaired?: boolean;
   /** The beginning of the body of a bad answer. It may hold secrets. */
   readonly body?: string;
   readonly cause?: ReportedCause;
@@ -89,6 +92,8 @@ export interface Instruments {
   /** Returns why the last answer of this probe was skipped, if its code has failed. */
   whySkipped?(probe: ProbeSpec): string | undefined;
   recordOf?(probe: ProbeSpec): ProbeRecord | undefined;
+  /** Asks a database for its sessions. It has no deadline, and gives undefined if the login does not get that far. */
+  activityOf?(login: Login): Promise<DatabaseActivity | undefined>;
   scrape(url: string, timeoutMs: Millis, tls?: TlsSpec): Promise<Page>;
   /** @param from 'end': only what is written from now on. A file that appears later is read from its beginning. */
   tail(path: string, from: TailPosition | 'end'): LogTail;

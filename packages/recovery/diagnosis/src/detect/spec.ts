@@ -14,8 +14,29 @@ export interface TlsSpec {
   readonly serverName?: string;
 }
 
-/** One check of a subject, which gives one answer. */
-export type ProbeSpec =
+/** How a probe logs in to a database, and what it expects there. */
+export interface Login {
+  readonly server: 'postgres' | 'mysql' | 'mariadb' | 'redis';
+  /** `host:port`, or the path of a socket. */
+  readonly address: string;
+  readonly user: string;
+  /** The variable of the agent or the file that holds it. */
+  readonly password?: { readonly env: string } | { readonly file: string };
+  readonly database?: string;
+  readonly tls?: TlsSpec;
+  /** Without it a server that is set up as a replica must replicate, and any other must take writes. */
+  readonly role?: 'primary' | 'replica' | 'read-only';
+  readonly replicas?: number;
+  readonly maxLagMs?: Millis;
+}
+
+/**
+ * One check of a subject, which gives one answer. A `login` takes the place of its kind, which is then `tcp`, or `command` for a
+ * socket. An agent that knows no logins goes by the kind, and so does not take a sound database for down.
+ */
+export type ProbeSpec = PlainProbe & { readonly login?: Login };
+
+type PlainProbe =
   | {
       readonly kind: 'http';
       /** The name of the signal, by default `method url`. */

@@ -46,7 +46,7 @@ export interface ProcessFacts {
   /** A rollout has taken it out of its proxy, and has not put it back. */
   readonly isDrained?: boolean | undefined;
   /** Why its probe, a detector or its admission to a proxy does not work. */
-  readonly doubt?: string | undefined;
+  readonly doubt?: Wording | undefined;
   readonly notices?: readonly SubjectNotice[] | undefined;
   /** How it treats its clients, joined from all sources by client-evidence.ts. */
   readonly clients?: ClientEvidence | undefined;

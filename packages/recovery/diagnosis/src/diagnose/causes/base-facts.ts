@@ -108,6 +108,7 @@ function probeIn(facts: CauseFacts): readonly Found[] {
   if (facts.probe === undefined) return [];
   const { outcome, detail, body, path, tookMs = 0, usualMs = 0 } = facts.probe;
   const [probe, took] = [{ kind: 'probe', at: facts.at }, describeSpan(tookMs)] as const;
+  if (facts.probe.isImpaired) return [{ ...probe, ...say('fact.probe-finds', { took }), quote: [detail] }];
   if (outcome === 'good')
     return isSlow(facts)
       ? [{ ...probe, ...say('fact.probe-slow', { took, usual: describeSpan(usualMs) }) }]

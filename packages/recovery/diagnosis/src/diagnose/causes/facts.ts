@@ -319,6 +319,8 @@ export interface CauseFacts {
     | {
         readonly outcome: ProbeOutcome;
         readonly detail: string;
+        /** It passes, and the detail says what is wrong nonetheless. */
+        readonly isImpaired?: boolean | undefined;
         /** The beginning of the text of a bad answer. */
         readonly body?: string | undefined;
         readonly path?: string | undefined;

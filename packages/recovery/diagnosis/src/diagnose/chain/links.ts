@@ -166,7 +166,8 @@ function hasBetterReason(link: Link, root: RootCause): boolean {
   if (signs.ownCause === 'says' || VERDICTS.has(cause?.name ?? '')) return true;
   if (mayBeRefused(link) && !isSpecific(root)) return true;
   if (!isSpecific(cause) || callee.signs.state !== 'passing') return false;
-  return !isSpecific(root) && cause.location === 'dependency';
+  const isIdle = cause.evidence.some(({ code }) => code === 'evidence.idle-sessions');
+  return !isSpecific(root) && (cause.location === 'dependency' || isIdle);
 }
 
 export const pointsTo = ({ caller: { cause }, lead, callee }: Link): boolean =>

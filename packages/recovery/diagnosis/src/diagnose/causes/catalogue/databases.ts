@@ -4,7 +4,7 @@ import type { Millis } from '@reknit/base';
 import { joined, type Message, type Said, say } from '@reknit/base/codes';
 import type { CauseEvidence } from '@reknit/model';
 import { formatBytes } from '@reknit/model';
-import { blameComponent, calleeOf } from '../callees.js';
+import { blameComponent, type Callee, calleeOf } from '../callees.js';
 import { anyOf, type CauseEntry, confirmedIf, describeSpan, type Finding, isNearLimit, says } from '../cause-entry.js';
 import type { CauseFacts, DatabaseActivity, DatabaseSession, DependencyFacts, LoggedError } from '../facts.js';
 import { protocolIn } from '../protocols.js';
@@ -257,10 +257,16 @@ export const writesRefused: CauseEntry = {
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A database refuses writes: it is a replica, has reached `maxmemory`, or cannot save.',
-  confirmedBy: 'a managed Redis is at `maxmemory`',
+  confirmedBy: 'Redis is at `maxmemory`, or the login of a probe finds the server read-only',
   clue: anyOf(...refusals().map(([clue]) => clue)),
   fromError(error, facts) {
-    const { words, blamed, dependency } = calleeOf(error, facts, (each) => isNearLimit(each.dependency?.database?.memory));
+    const isReadOnly = (callee: Pick<Callee, 'dependency'>): boolean =>
+      callee.dependency?.database?.isReadOnly === true && says(error, /read.?only/i);
+    const { words, blamed, dependency } = calleeOf(
+      error,
+      facts,
+      (each) => isNearLimit(each.dependency?.database?.memory) || isReadOnly(each),
+    );
     const [, reason, nextStep] = refusals().find(([clue]) => says(error, clue)) ?? [];
     const memory = says(error, /OOM|when used memory/) ? dependency?.database?.memory : undefined;
     if (reason === undefined || nextStep === undefined) return undefined;
@@ -268,7 +274,7 @@ export const writesRefused: CauseEntry = {
       summary: isAboutItself(error, blamed, facts)
         ? say('cause.writes-refused.own', { reason })
         : say('cause.writes-refused.dependency', { service: words, reason }),
-      support: confirmedIf(isNearLimit(memory)),
+      support: confirmedIf(isNearLimit(memory) || isReadOnly({ dependency })),
       nextStep,
       blamed,
       evidence: [

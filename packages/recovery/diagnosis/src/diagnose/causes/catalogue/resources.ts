@@ -9,6 +9,7 @@ import {
   confirmedIf,
   describeSpan,
   type Finding,
+  isCurrent,
   isFatal,
   isNearLimit,
   isSeenSilent,
@@ -224,11 +225,13 @@ function idlePoolAt({ name, database, clientPorts, addresses }: DependencyFacts,
   if (count < 2 || (isHidden ? sessions : own).filter(isIdle).length < count) return undefined;
   const lacksConnection = facts.errors.some((error) => says(error, /connect/i));
   const hasGrown = facts.peers.some((peer) => addresses.includes(peer.address) && peer.connections > peer.usualConnections);
+  // The errors on whose way the connections were lost have ceased, and do not explain the waiting.
+  const hasFallenSilent = isSeenSilent(facts) && !facts.errors.some((error) => isCurrent(error, facts));
   // The pool of a program that hangs for another reason is idle too.
   const isLeak = lacksConnection || hasGrown || own.some(isInTransaction);
   return {
     summary: say(isLeak ? 'cause.pool-exhausted.leak' : 'cause.pool-exhausted.idle', { database: name }),
-    support: lacksConnection ? 'observed' : 'guessed',
+    support: lacksConnection || (isLeak && hasFallenSilent) ? 'observed' : hasFallenSilent ? 'said' : 'guessed',
     evidence: [{ source: 'database', ...say('evidence.idle-sessions', { count, database: name }) }],
   };
 }
