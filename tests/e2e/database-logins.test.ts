@@ -19,7 +19,7 @@ test('a wrong password and a lost primary are shown and restart nothing, and a h
     });
   const pid = () => Number(/process_id:(\d+)/.exec(cli('info'))?.[1]);
   const status = expect.poll(async () => (await bench.command('status')).output, COMMAND_PACE);
-  expect(await bench.command('up', '-d')).toMatchObject({ code: 0 });
+  expect(await bench.command('up', '-d', '-f', 'reknit.yaml')).toMatchObject({ code: 0 });
   const first = pid();
 
   bench.write('password', 'wrong-sesame');

@@ -70,6 +70,7 @@ test.runIf(existsSync(SERVER))(
     await a.admin.query("insert into shop.users values ('private')");
     await b.probe.eventually().toMatch(/^good: its replication does not run: its SQL thread has error 1062 (?!.*private)/);
 
+    if (!isMariadb) await a.admin.query('grant select on performance_schema.* to reknit');
     const [holder, waiter, migration] = [await a.session(), await a.session(), await a.session()];
     await holder.query('begin; select * from shop.users for update');
     waiter.query('delete from shop.users where name = "private"').catch(() => undefined);
