@@ -43,6 +43,12 @@ const sell = () => priceOf(isBroken() ? {} : { price: 3 });
 const ROLES = {
   silent: () => serve(sell, false),
   logging: () => serve(sell, true),
+  // Like Flask, it logs only the requests that fail.
+  reporting: () =>
+    serve((url) => {
+      if (isBroken()) console.error(`ERROR in app: Exception on ${url} [GET]`);
+      sell();
+    }, false),
   harmless: () =>
     serve((url) => {
       if (isBroken()) console.error(new Error('the collector has refused our spans').stack);

@@ -9,6 +9,7 @@ const PSQL = 'psql -qAt -h 127.0.0.1 -U postgres';
 const UNITS = {
   app: `${APP} silent 3001`,
   harmless: `${APP} harmless 3002`,
+  reporting: `${APP} reporting 3007`,
   failing: `${APP} failing`,
   idle: `${APP} idle`,
   calling: `${APP} calling 3004`,
@@ -27,6 +28,7 @@ const FILES = {
 const PAGES = {
   nginx: /^nginx is down: app-1: .*TypeError.*logging-app\.mjs/,
   box: /TypeError.*logging-app\.mjs/,
+  reporting: /TypeError.*logging-app\.mjs/,
   failing: /TypeError.*logging-app\.mjs/,
   calling: /127\.0\.0\.1:3004/,
   locked: /127\.0\.0\.1:5432|postgresql/,
@@ -50,10 +52,10 @@ beforeAll(async () => {
     systemctl enable --now ${Object.keys(UNITS).join(' ')}
     cd /srv/own; reknit up -d -f reknit.yaml --data /srv/own/data`);
   await vi.waitFor(
-    () => machine.run('for port in 80 3002 3003 3004 3005 3006; do echo $port; curl -sf 127.0.0.1:$port; done'),
+    () => machine.run('for port in 80 3002 3003 3004 3005 3006 3007; do echo $port; curl -sf 127.0.0.1:$port; done'),
     SOON,
   );
-  await machine.run(`setsid ${APP} users 80,3002,3003,3005,3006 >/dev/null 2>&1 &
+  await machine.run(`setsid ${APP} users 80,3002,3003,3005,3006,3007 >/dev/null 2>&1 &
     reknit watch -d --page http://127.0.0.1:9900/`);
 }, 600_000);
 afterAll(() => machine.stop());
@@ -94,7 +96,7 @@ it('sends one page for each outage, with its error and without a path, also afte
   expect(JSON.stringify(await receivedOn(machine))).not.toMatch(/sesame|abracadabra/);
   expect(await statesOf()).toMatchObject({
     ...each(['nginx', 'box'], /^down: .*status 500/),
-    ...each(['failing', 'calling', 'locked', 'crowded'], /^(degraded|down)/),
+    ...each(['reporting', 'failing', 'calling', 'locked', 'crowded'], /^(degraded|down)/),
     ...each(['harmless', 'idle', 'redis-server'], /^ok/),
   });
   expect(await statesOf('/srv/own/data')).toMatchObject(each(['own'], /^down: .*status 500/));

@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt, createRedactor, type KnownSecret, type Millis, messageOf } from '@reknit/base';
 import { asUnfinished, type Instruments, steadyStamp } from '@reknit/diagnosis';
 import {
+  type Answers,
   baseFactsOf,
   type CauseFacts,
   type DatabaseActivity,
@@ -48,7 +49,7 @@ import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import type { ExaminedInstance } from './examined-instance.js';
 import { recordingOf, secretsIn, withoutLoopback } from './finding-secrets.js';
 import { isJudgedByFiles } from './inspect-program.js';
-import { ListenerWatch } from './listener-watch.js';
+import { ListenerWatch, type ListeningInstance } from './listener-watch.js';
 import type { DiskCheck } from './machine/disk-check.js';
 import type { MachineService } from './machine/survey.js';
 import { readOpenFiles } from './open-files.js';
@@ -402,18 +403,15 @@ export class Examiner {
   /** A managed database proves itself by writes, and a proxy of Reknit's only passes on what lies behind it. */
   #followListeners(isDue: boolean): void {
     if (this.#state === 'ended') return;
-    const instances = [...this.#recorders].flatMap(
-      ([
-        subject,
-        {
-          habits,
-          run: { component },
-        },
-      ]) =>
-        habits.sockets.length === 0 || component.replication !== undefined || component.policy.oneShot || isFront(component)
-          ? []
-          : { subject, sockets: habits.sockets, hasInnerCheck: habits.hasInnerCheck },
-    );
+    const instances = [...this.#recorders].flatMap(([subject, { habits, logs, run }]): ListeningInstance | [] => {
+      const [{ sockets, hasInnerCheck }, { component }] = [habits, run];
+      if (sockets.length === 0 || component.replication !== undefined || component.policy.oneShot || isFront(component))
+        return [];
+      const onAnswers = (answers: Answers, at: number): void => {
+        if (habits.kind !== 'database') logs.outcomes.addAnswers(answers, at);
+      };
+      return { subject, sockets, hasInnerCheck, onAnswers };
+    });
     this.#listeners.follow(instances, this.#stamp());
     if (isDue) this.#listeners.look(this.#stamp());
   }

@@ -1,7 +1,7 @@
 // Looks at the listeners of all instances every few seconds. One reading serves all instances of a network, and a network in which
 // nothing listens is not read at all.
 import type { Millis } from '@reknit/base';
-import { ListenerHistory } from '@reknit/diagnosis/causes';
+import { type Answers, ListenerHistory } from '@reknit/diagnosis/causes';
 import { networkOfProcess, readProcFile, type SocketEntry, type SocketFamily, SocketTables } from '@reknit/linux';
 import type { ClientEvidence } from '@reknit/model';
 import type { Descriptor } from './descriptors.js';
@@ -18,6 +18,8 @@ export interface ListeningInstance {
   readonly sockets: readonly Descriptor[];
   /** Its owner checks its health from inside its container. */
   readonly hasInnerCheck: boolean;
+  /** It is called after each look at its listeners. */
+  onAnswers?(answers: Answers, at: number): void;
 }
 
 interface Listener extends Pick<SocketEntry, 'inode' | 'name'> {
@@ -93,6 +95,7 @@ export class ListenerWatch {
       (typeof entry.name === 'number' && this.#own.has(entry.remotePort, entry.name));
     const looks = looksAt(followed.listeners, reading, isCheck);
     followed.history.review(looks, at);
+    followed.instance.onAnswers?.(followed.history.answers, at);
     if (looks.some(({ queued, connections }) => queued > 0 || connections.some((each) => !each.isCheck))) network.activeAt = at;
     // Its process is gone, and its network must not be kept in existence.
     if (looks.length === 0 && networkOfProcess(followed.listeners[0]!.pid) !== name) followed.listeners = [];

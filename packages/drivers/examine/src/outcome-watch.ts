@@ -2,6 +2,7 @@
 import type { Millis } from '@reknit/base';
 import {
   AccessLineReader,
+  type Answers,
   type DatedRequest,
   type ErrorBlock,
   kindOfLine,
@@ -22,7 +23,7 @@ import { type StallScope, StallWatch } from './stall-watch.js';
 const LINES_MAX = 200;
 /** The requests of a reading are spread over the time since the last one, and over at most this time. */
 const SPREAD_MS_MAX: Millis = 5000;
-/** For this long after its last line, its logs are read often. */
+/** For this long after its last line or answer, its logs are read often. */
 const ACTIVE_MS: Millis = 60_000;
 
 interface Batch {
@@ -88,6 +89,12 @@ export class OutcomeWatch {
     const kept = [...earlier.requests, ...requests].slice(-REQUESTS_PER_READING_MAX);
     if (count > 0) this.#batches.set(log, { log, requests: kept, weight: total / kept.length });
     this.#hasGained = true;
+  }
+
+  /** Takes what a look at its sockets has shown. A server that answers may log a failure at any time. */
+  addAnswers(answers: Answers, at: number): void {
+    this.#work.addAnswers(answers, at);
+    if (answers.count > 0) this.#gainedAt = at;
   }
 
   /** A probe names no user agent. */

@@ -1,7 +1,7 @@
 // Writes real log files, and has them read every five seconds of the test's own clock.
 import { appendFileSync, copyFileSync, mkdtempSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import type { ProgramRole } from '@reknit/diagnosis/causes';
+import type { Answers, ProgramRole } from '@reknit/diagnosis/causes';
 import { readMounts } from '@reknit/linux';
 import type { ClientEvidence } from '@reknit/model';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -18,6 +18,8 @@ class Service {
   readonly output = `${this.directory}/output.log`;
   readonly access = `${this.directory}/access.log`;
   second = 0;
+  /** What its sockets show in each look. As in an agent, that follows the reading of the logs. */
+  answers: Answers = { count: 0, isComplete: true };
   evidence: readonly ClientEvidence[] = [];
   /** The first failure of each source, with the second at which it was found. */
   readonly found: Record<string, { second: number; text: string }> = {};
@@ -50,6 +52,7 @@ class Service {
     await this.#logs.read(view, () => now, 'sample');
     const scope = { now, pids: () => [], networkPid: undefined, polls: new Polls(), variables: () => [] };
     this.evidence = await this.#logs.outcomes.judge(this.#role, scope);
+    this.#logs.outcomes.addAnswers(this.answers, now + 1);
     for (const each of this.evidence)
       if (each.treatment !== 'serves') this.found[each.source] ??= { second: this.second, text: each.reason.text };
   }
@@ -217,5 +220,54 @@ describe('an error that goes on', () => {
     const service = new Service(role);
     await service.writes(25, () => [line]);
     expect(service.found).toEqual({ errors: { second: 25, text: 'it keeps logging that no connection is left' } });
+  });
+});
+
+describe('a server that logs no success', () => {
+  const ofCaddy = JSON.stringify({
+    level: 'error',
+    logger: 'http.log.error',
+    msg: 'dial tcp 127.0.0.1:8000: connect: connection refused',
+    request: { remote_ip: '10.0.0.9', proto: 'HTTP/1.1', method: 'GET', uri: '/', headers: { 'User-Agent': ['curl'] } },
+    status: 502,
+  });
+  const trace = ['Traceback (most recent call last):', '  File "/srv/app.py", line 7, in index', '    run()', 'KeyError: 7'];
+  const caddy: Output = () => [ofCaddy];
+  const flask: Output = () => ['[2027-01-10 05:00:00,000] ERROR in app: Exception on / [GET]', ...trace];
+  const times =
+    (count: number, output: Output): Output =>
+    (second) =>
+      Array.from({ length: count }, () => output(second)).flat();
+
+  /** Each phase has its seconds, the answers of a second, and the output. */
+  async function follow(...phases: (readonly [number, number, Output, 'sampled'?])[]): Promise<Service> {
+    const server = new Service('server');
+    for (const [seconds, perSecond, output, sampled] of phases) {
+      server.answers = { count: 5 * perSecond, isComplete: sampled === undefined };
+      await server.writes(seconds, output);
+    }
+    return server;
+  }
+
+  test.each<[string, Output, string]>([
+    ['Caddy', caddy, 'connection refused'],
+    ['Flask', flask, 'KeyError in app.py:7'],
+  ])('fails while %s logs a failure for each answer, until it answers without one', async (_, failure, text) => {
+    const outage = [[60, 1, nothing] as const, [25, 1, failure] as const];
+    expect((await follow(...outage)).found.errors?.text).toContain(text);
+    expect((await follow(...outage, [120, 0, nothing])).treatments).toEqual(['errors fails-some']);
+    expect((await follow(...outage, [15, 1, nothing])).treatments).toEqual(['errors serves']);
+  });
+
+  test.each<[string, ...(readonly [number, number, Output, 'sampled'?])[]]>([
+    ['a scanner causes failures beside its clients', [60, 1, nothing], [120, 11, times(10, flask)]],
+    ['a scanner comes at night', [60, 1, nothing], [60, 0, nothing], [120, 1, flask]],
+    ['a few of its requests fail', [60, 10, nothing], [120, 10, caddy]],
+    ['each answer comes with an error that fails no request', [60, 1, nothing], [120, 1, () => trace]],
+    ['such an error begins as its clients leave', [60, 1, nothing], [120, 0, () => trace]],
+    ['its callee restarts', [60, 1, nothing], [15, 1, caddy], [60, 1, nothing]],
+    ['only a sample of its answers is seen', [60, 5, nothing, 'sampled'], [120, 5, times(5, caddy), 'sampled']],
+  ])('does not fail if %s', async (_, ...phases) => {
+    expect((await follow(...phases)).found).toEqual({});
   });
 });

@@ -199,3 +199,14 @@ test('two looks prove a stall only if clients have waited for long, have come la
   expect(stallOf(every(0, 4, 1, NOT_ACCEPTED))).toBeUndefined();
   expect(stallOf(every(100, 203, 1, { accepted: 40, answered: 41, closed: 41.1 }))).toBeUndefined();
 });
+
+test('the answers count each request of a connection that is kept alive, and a handshake as none', () => {
+  const history = new ListenerHistory();
+  const answersAfter = (second: number, packets: number): number => {
+    const traffic = { packetsIn: packets, packetsOut: packets, receivedAgoMs: 100, sentAgoMs: 90 };
+    const connections: Connection[] = packets === 0 ? [] : [{ id: 1, state: 'open', unread: 0, ...traffic }];
+    history.review([{ ...lookAt([], second), connections }], START + 1000 * second);
+    return history.answers.count;
+  };
+  expect([answersAfter(0, 0), answersAfter(5, 4), answersAfter(10, 54), answersAfter(15, 54)]).toEqual([0, 1, 50, 0]);
+});

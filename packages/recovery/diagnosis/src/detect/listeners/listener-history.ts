@@ -4,11 +4,22 @@ import { type Message, say } from '@reknit/base/codes';
 import type { ClientEvidence } from '@reknit/model';
 import { describeSpan } from '../../diagnose/causes/cause-entry.js';
 import { AcceptQueue, STALL_MS } from './accept-queue.js';
-import { type Connection, isOwed, type ListenerFailure, type ListenerLook, sayListener, wasAbandoned } from './listener-look.js';
+import {
+  type Answers,
+  type Connection,
+  isOwed,
+  type ListenerFailure,
+  type ListenerLook,
+  sayListener,
+  sumOfAnswers,
+  wasAbandoned,
+} from './listener-look.js';
 import { OpenRequests } from './open-requests.js';
 
 /** A greeting or a handshake takes fewer packets. */
 const CONVERSATION_PACKETS = 8;
+/** The handshakes of TLS and HTTP/2 take about this many packets each way. */
+const HANDSHAKE_PACKETS = 4;
 /** A listener may be missing for a moment, as during a restart. */
 const REMEMBERED_MS: Millis = 3_600_000;
 const LISTENERS_MAX = 32;
@@ -22,7 +33,14 @@ function hasAnswer(each: Connection, before: Connection | undefined, sinceMs: Mi
   return isAnswer && each.sentAgoMs <= sinceMs && each.receivedAgoMs <= sinceMs;
 }
 
+/** A connection that is kept alive carries many requests, and each takes at least a packet each way. */
+function requestsOn({ packetsIn, packetsOut }: Connection, before: Connection | undefined): number {
+  const exchanges = Math.min(packetsIn - (before?.packetsIn ?? 0), packetsOut - (before?.packetsOut ?? 0));
+  return Math.max(1, before === undefined ? exchanges - HANDSHAKE_PACKETS : exchanges);
+}
+
 class Listener {
+  answers: Answers = sumOfAnswers([]);
   last: ListenerLook | undefined;
   failure: ListenerFailure | undefined;
   servedAt = 0;
@@ -37,7 +55,11 @@ class Listener {
     if (before === undefined) this.#noteNewListener(at);
     const earlier = new Map(before?.connections.map((each) => [each.id, each]));
     const sinceMs = Math.min(STALL_MS, at - (this.last?.at ?? at));
-    const answers = connections.filter((each) => hasAnswer(each, earlier.get(each.id), sinceMs)).length;
+    const answered = connections.filter((each) => hasAnswer(each, earlier.get(each.id), sinceMs));
+    const answers = answered.length;
+    // The first look at a connection that is older than the watch would count its whole past.
+    const count = this.last === undefined ? 0 : answered.reduce((sum, each) => sum + requestsOn(each, earlier.get(each.id)), 0);
+    this.answers = { count, isComplete: look.isComplete };
     if (answers > 0 || connections.some(({ id, packetsOut }) => packetsOut > (earlier.get(id)?.packetsOut ?? packetsOut)))
       this.#sentAt = at;
     const past = { untriedSince: this.#untriedSince, hasAnswered: this.#requests.hasAnswered, sentAt: this.#sentAt };
@@ -59,6 +81,8 @@ class Listener {
 
 export class ListenerHistory {
   evidence: readonly ClientEvidence[] = [];
+  /** Those between the last two looks. */
+  answers: Answers = sumOfAnswers([]);
   readonly #listeners: Map<ListenerLook['name'], Listener> = new Map();
   /** The listener whose failure was given last, until it serves again. The answers of another one do not end that. */
   #failed: { readonly listener: Listener; readonly at: number } | undefined;
@@ -71,6 +95,7 @@ export class ListenerHistory {
       this.#listeners.get(look.name)?.review(look);
       return this.#listeners.get(look.name) ?? [];
     });
+    this.answers = sumOfAnswers(present.map(({ answers }) => answers));
     const servedAt = Math.max(0, ...present.map((each) => each.servedAt));
     const failing = present.filter(({ failure }) => failure && !(failure.isWeak && at - servedAt < SERVED_LATELY_MS));
     const [listener] = failing.toSorted((a, b) => Number(a.failure?.isPartial ?? 0) - Number(b.failure?.isPartial ?? 0));

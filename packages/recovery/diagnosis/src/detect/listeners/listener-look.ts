@@ -31,6 +31,18 @@ export interface ListenerLook {
   readonly isComplete: boolean;
 }
 
+/** The requests that a service has answered in some time, with an error or not. */
+export interface Answers {
+  readonly count: number;
+  /** False if some connections may be missing. */
+  readonly isComplete: boolean;
+}
+
+export const sumOfAnswers = (all: readonly Answers[]): Answers => ({
+  count: all.reduce((sum, { count }) => sum + count, 0),
+  isComplete: all.every(({ isComplete }) => isComplete),
+});
+
 /** What keeps the clients of one listener from being served. */
 export interface ListenerFailure {
   readonly reason: Message;

@@ -4,7 +4,7 @@ export type { OutgoingConnection } from '@reknit/model';
 export { type RecentChange, SUSPECTED_MS } from '@reknit/model';
 export { hasLongQueue, provenStall } from '../../detect/listeners/accept-queue.js';
 export { ListenerHistory, waitingAt } from '../../detect/listeners/listener-history.js';
-export type { Connection, ListenerLook } from '../../detect/listeners/listener-look.js';
+export type { Answers, Connection, ListenerLook } from '../../detect/listeners/listener-look.js';
 export { factsOfOthers } from '../chain/gather-facts.js';
 export {
   type Inquiries,

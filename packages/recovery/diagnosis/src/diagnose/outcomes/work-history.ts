@@ -3,13 +3,15 @@
 import type { Millis } from '@reknit/base';
 import { type Said, say } from '@reknit/base/codes';
 import type { ClientEvidence, ClientsFailed } from '@reknit/model';
+import type { Answers } from '../../detect/listeners/listener-look.js';
 import { nameOfError } from '../causes/catalogue/deployment.js';
 import { type ErrorBlock, isComplaint } from '../causes/log/error-blocks.js';
 import { SERVER_ERROR, templateOf } from '../causes/log/lines.js';
-import { lostWork, NO_CONNECTIONS_LEFT, pauseLimitOf, refusingSince } from './lasting-errors.js';
+import { type LostWork, lostWork, NO_CONNECTIONS_LEFT, pauseLimitOf, refusingSince } from './lasting-errors.js';
 import type { RequestCounts } from './request-history.js';
 import type { Silence } from './stalls.js';
 import { Tally, type UsualOutput } from './tally.js';
+import { FAILED_REQUEST, UnloggedSuccesses } from './unlogged-successes.js';
 import { saysIdle, type WorkLine } from './work-lines.js';
 
 /** The error that was seen longest ago gives way. */
@@ -62,6 +64,7 @@ export class WorkHistory {
     rejected: new Tally(),
     failed: new Tally(),
   };
+  readonly #unlogged: UnloggedSuccesses = new UnloggedSuccesses();
   readonly #errors: Map<string, CountedError> = new Map();
   readonly #refusals: Tally = new Tally();
   #readAt = 0;
@@ -83,6 +86,8 @@ export class WorkHistory {
       this.#lines.any.add(count, at);
     }
     for (const [kind, count] of Object.entries(requests)) this.#requests[kind as keyof RequestCounts].add(count, at);
+    const reported = errorWeight * errors.filter((block) => FAILED_REQUEST.test(block.lines[0] ?? '')).length;
+    this.#unlogged.addFailures(Math.max(reported, requests.failed));
     for (const block of errors) {
       if (block.lines.some((line) => NO_CONNECTIONS_LEFT.test(line))) this.#refusals.add(errorWeight, at);
       // The access log is judged by its routes.
@@ -91,6 +96,10 @@ export class WorkHistory {
       if (!this.#errors.has(key)) this.#count(UNSEEN, block, errorWeight);
       this.#count(key, block, errorWeight);
     }
+  }
+
+  addAnswers(answers: Answers, at: number): void {
+    this.#unlogged.addAnswers(answers, at);
   }
 
   /** Call it after each reading. Its reason quotes an error, which is not redacted yet. */
@@ -141,22 +150,26 @@ export class WorkHistory {
     const current = [...this.#errors.values()].filter(({ tally }) => tally.lastAt === this.#readAt);
     if (current.length === 0 || role === 'database') return undefined;
     const { done, plain } = this.#lines;
-    const { successes: served, rejected, failed } = this.#requests;
-    const successes = [served, done, plain].find((tally) => tally.usualBefore(this.#readAt) !== undefined);
-    if (successes === undefined) return undefined;
+    const served = this.#requests.successes;
+    const logged = [served, done, plain].find((tally) => tally.usualBefore(this.#readAt) !== undefined);
     // A message with a stack trace says most.
-    for (const { tally, block } of current.sort(
-      (a, b) => Number(b.block.severity === 'trace') - Number(a.block.severity === 'trace'),
-    )) {
-      const found = lostWork(tally, successes, role === 'worker' && successes === done ? 'later-too' : 'together');
-      if (found === undefined) continue;
-      const { since, usual, hasCeased } = found;
-      // These errors belong to requests that the access log has, and it knows whether those are a scanner's.
-      if (failed.between(since, this.#readAt) > rejected.between(since, this.#readAt)) continue;
-      const reason = say(hasCeased ? 'clients.errors-only' : 'clients.errors-mostly', { error: nameOfError(block) });
-      return { evidence: this.#evidence(reason, since), errors: tally, lost: { successes, usual } };
-    }
+    current.sort((a, b) => Number(b.block.severity === 'trace') - Number(a.block.severity === 'trace'));
+    for (const successes of logged === served ? [served] : [logged ?? [], this.#unlogged.tally].flat())
+      for (const { tally, block } of current) {
+        const found = lostWork(tally, successes, role === 'worker' && successes === done ? 'later-too' : 'together');
+        if (found === undefined || !this.#provesFailure(successes, found)) continue;
+        const { since, usual, hasCeased } = found;
+        const reason = say(hasCeased ? 'clients.errors-only' : 'clients.errors-mostly', { error: nameOfError(block) });
+        return { evidence: this.#evidence(reason, since), errors: tally, lost: { successes, usual } };
+      }
     return undefined;
+  }
+
+  #provesFailure(successes: Tally, { since, usual }: LostWork): boolean {
+    const now = this.#readAt;
+    if (successes === this.#unlogged.tally) return this.#unlogged.haveFailed(usual.perMs, since, now);
+    // Otherwise the errors belong to requests that the access log has, and it knows whether those are a scanner's.
+    return this.#requests.failed.between(since, now) <= this.#requests.rejected.between(since, now);
   }
 
   #follow(failure: ErrorFailure): ErrorFailure | undefined {
