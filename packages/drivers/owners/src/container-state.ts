@@ -54,6 +54,7 @@ export interface Container {
     readonly WorkingDir: string;
     readonly User: string;
     readonly Tty: boolean;
+    readonly AttachStdout?: boolean;
     readonly StopTimeout?: number | null;
     readonly StopSignal?: string;
     readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
@@ -244,6 +245,7 @@ export function declarationOf(name: string, container: Container, stopTimeoutMs:
       .map((entry) => `${label('project')}/${entry.split(':')[0]}`),
     instances: [],
     isRestartedByOwner: !['', 'no'].includes(HostConfig.RestartPolicy?.Name ?? ''),
+    ...(Config.AttachStdout === true && { isAttached: true }),
     hasHealthCheck: (Config.Healthcheck?.Test?.[0] ?? 'NONE') !== 'NONE',
     hasUnloadedEdits: false,
     ...(Config.WorkingDir !== '' && { cwd: Config.WorkingDir }),

@@ -5,6 +5,9 @@ import type { ListedService, Owner, ServiceState } from './owner.js';
 /** A container that somebody ran by hand, and that failed longer ago, is a leftover. */
 const LEFTOVER_AFTER_MS = 24 * 3_600_000;
 
+/** Docker makes up such a name, as `optimistic_maxwell`, for a container that is given none. */
+const MADE_UP_NAME = /^[a-z]+_[a-z]+\d?$/;
+
 const hasFailed = ({ phase, end }: ServiceState): boolean => phase === 'restarting' || end?.reason === 'failure';
 
 /** True if one of these containers is declared to depend on it, or has its name as a host in its environment. */
@@ -12,6 +15,12 @@ async function isCalledBy(owner: Owner, name: string, others: readonly ListedSer
   const [own, ...theirs] = await Promise.all([{ name }, ...others].map((each) => owner.declaration(each.name)));
   const isOwn = (address: string): boolean => own?.aliases.includes(address.split(':')[0]!) === true;
   return theirs.some((each) => each !== undefined && (each.requires.includes(name) || addressesInEnv(each.env).some(isOwn)));
+}
+
+/** A `docker run IMAGE COMMAND` in the foreground is no service, unless it publishes a port or is restarted. */
+async function isCommand(owner: Owner, { name, project }: ListedService): Promise<boolean> {
+  const declaration = project === undefined && MADE_UP_NAME.test(name) ? await owner.declaration(name) : undefined;
+  return declaration?.isAttached === true && !declaration.isRestartedByOwner && !declaration.ports.some((each) => each.published);
 }
 
 export async function newContainers(
@@ -38,7 +47,7 @@ export async function newContainers(
     const isLasting = project !== undefined || declaration?.isRestartedByOwner === true;
     return hasFailed(state) && (isLasting || Date.now() - (state.since ?? 0) < LEFTOVER_AFTER_MS);
   };
-  const areWanted = await Promise.all(listed.map(isWanted));
+  const areWanted = await Promise.all(listed.map(async (each) => (await isWanted(each)) && !(await isCommand(owner, each))));
   return listed.filter((_, index) => areWanted[index]).map(({ name }) => name);
 }
 

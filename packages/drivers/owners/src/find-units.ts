@@ -14,8 +14,8 @@ const HOUSEKEEPING = new RegExp(
     'unattended-upgrades|accounts-daemon|uuidd|qemu-guest-agent|open-vm-tools|vgauth|walinuxagent|google-.*-agent|amazon-ssm-agent',
   ].join('|')})$`,
 );
-/** systemd makes one of these for each login, container and accepted connection. A stranger can make such a one fail. */
-const FLEETING = /^(session|docker|libpod|crio?|cri-containerd)-.*\.scope$|@\d+-.*[:-]/;
+/** systemd makes one of these for each login, container, accepted connection and `systemd-run` without a name. A stranger can make such a one fail. */
+const FLEETING = /^(session|docker|libpod|crio?|cri-containerd)-.*\.scope$|@\d+-.*[:-]|^run-(r[\da-f]{32}|u\d+|p\d+-i\d+)(\.|$)/;
 /** A unit that is shown only for its trouble stays for this long afterwards, so that its page can end. */
 const LINGER_MS = 120_000;
 
@@ -44,6 +44,10 @@ function isMissed(state: ServiceState): boolean {
   return !PLUMBING.test(name) && (expected === 'running' || (expected === undefined && end?.reason === 'request'));
 }
 
+/** systemd fails a socket when it gives its service up. That is one failure, which the service tells. */
+const failedWithService = ({ name, end }: ServiceState, listed: readonly ListedService[]): boolean =>
+  end?.detail === 'service-start-limit-hit' && listed.some((each) => each.hasFailed && `${each.name}.socket` === name);
+
 export async function newUnits(owner: Owner, listed: readonly ListedService[], onUnread: () => void): Promise<readonly string[]> {
   const candidates = listed.filter(isCandidate);
   const states = await Promise.all(candidates.map(({ name }) => owner.read(name)));
@@ -56,6 +60,7 @@ export async function newUnits(owner: Owner, listed: readonly ListedService[], o
   };
   const isWanted = (state: ServiceState, at: number): boolean => {
     const { shouldRun, timer } = candidates[at]!;
+    if (failedWithService(state, listed)) return false;
     if (state.timed !== undefined) return timer?.isLocal === true || isJobInTrouble(state);
     if (isUp(state)) return listens(state) || state.restarts > 0 || isWorker(state);
     if (shouldRun === true) return isMissed(state);

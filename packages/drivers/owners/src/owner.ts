@@ -201,6 +201,8 @@ export interface ServiceDeclaration {
   readonly instances: readonly string[];
   /** True if the owner starts it again after a failure. */
   readonly isRestartedByOwner: boolean;
+  /** It is a container that was run without `--detach`, so its caller sees how it ends. */
+  readonly isAttached?: true;
   readonly hasHealthCheck: boolean;
   /** True if its unit file was edited after systemd had read it. */
   readonly hasUnloadedEdits: boolean;
