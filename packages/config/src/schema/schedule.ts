@@ -14,7 +14,14 @@ const cron = refine(text('a cron expression in quotes, such as "30 3 * * *" or "
   return expression;
 });
 
+/** Node.js takes CST for Chicago, BST for Dhaka, and EST for Panama, which has no summer time. */
+const isAmbiguous = (zone: string): boolean => /^(?!utc|gmt|[cew]et)[a-z]{2}t$/i.test(zone);
+
 const timeZone = refine(text('a time zone such as Europe/Berlin'), (name, given) => {
+  if (isAmbiguous(name))
+    return given.fail(
+      `is "${name}", but such an abbreviation may mean several zones: name a city, such as Asia/Shanghai or America/New_York`,
+    );
   if (isTimeZone(name)) return name;
   const known = Intl.supportedValuesOf('timeZone');
   const ofCity = known.find((each) => each.toLowerCase().endsWith(`/${name.toLowerCase().replaceAll(' ', '_')}`));
@@ -87,6 +94,9 @@ export function checkScheduled(
     ['hooks', given.has('hooks'), 'put these commands into the script of the job'],
   ];
   for (const [name, isRefused, cure] of refusals) if (isRefused) given.failAt(name, `cannot be combined with schedule: ${cure}`);
+  const zone = given.get('env').has('TZ') ? given.get('env').get('TZ').source : undefined;
+  if (zone !== undefined && !/^(?:Etc\/)?(?:UTC|GMT)$/.test(zone) && !given.get('schedule').has('timeZone'))
+    given.get('schedule').warn('is read in UTC, whatever  TZ  under  env:  says: write  { cron: …, timeZone: … }');
   const recover = given.get('recover');
   for (const name of recover.names.filter((each) => each !== 'dependsOn'))
     recover.failAt(name, 'cannot be combined with schedule, because a run is not repaired: remove it');

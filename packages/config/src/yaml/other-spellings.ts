@@ -15,6 +15,7 @@ const SPELLINGS: readonly (readonly [names: string, field: string, example?: str
   ['stopsignal stopgraceperiod killtimeout', 'stop', 'stop: { signal: SIGTERM, grace: 10s }'],
   ['maxmemoryrestart memlimit memorymax', 'limits', 'limits: { memory: 512MB }'],
   ['autorestart', 'restart', 'restart: always ,  on-failure  or  never'],
+  ['cron cronrestart crontab oncalendar timezone', 'schedule', 'schedule: { cron: "30 3 * * *", timeZone: Europe/Berlin }'],
   ['services apps processes', 'components'],
   ['interval', 'every'],
   ['retries', 'failures'],

@@ -63,12 +63,22 @@ export const isTimeZone = (name: string): boolean => name === 'UTC' || attempt((
 
 const FIELDS = 'five fields, for the minute, hour, day, month and weekday, such as "30 3 * * mon-fri"';
 
+/** A word that no field can be: it begins like a path, or has letters that name no weekday. */
+const isOfCommand = (word: string): boolean =>
+  /^[./~$]/.test(word) || /[a-z]{2}/.test(patternOf(word).replace(/sun|mon|tue|wed|thu|fri|sat/g, ''));
+
 /** Completes "the expression …". Returns undefined if it has due times. */
 export function objectionToCron(cron: string): string | undefined {
   const fields = cron.split(' ');
   if (cron === '@reboot') return 'names no time: for a job that runs at each start, write  oneShot: true  in place of  schedule:';
   if (/^(?:CRON_)?TZ=/.test(cron)) return 'begins with a time zone: write  { cron: "0 3 * * *", timeZone: Europe/Berlin }';
   if (NICKNAMES.includes(`@${cron}`)) return `lacks its @: expected "@${cron}"`;
+  const times = fields.slice(0, NICKNAMES.includes(fields[0]!) ? 1 : 5);
+  const rest = fields.slice(times.length);
+  // A single word may be the misspelt weekday of six fields.
+  const hasCommand = rest.some(isOfCommand) && (rest.length > 1 || times.length === 1 || /[./]/.test(rest[0]!));
+  if (hasCommand && objectionToCron(times.join(' ')) === undefined)
+    return `seems to be a whole line of a crontab: keep "${times.join(' ')}" here, and put what it runs under  command:`;
   if (cron.startsWith('@') && !NICKNAMES.includes(cron.toLowerCase()))
     return `is no known short form: expected ${NICKNAMES.join(', ')}, or fields such as "*/5 * * * *"`;
   if (!cron.startsWith('@') && (fields.length < 5 || fields.length > 6))
