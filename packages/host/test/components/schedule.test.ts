@@ -1,5 +1,6 @@
 import { parseReknitFile } from '@reknit/host/components';
 import { expect, test } from 'vitest';
+import { checkSchedules } from '../../src/agent/plan/checks.js';
 
 const read = (fields: string, others = '') =>
   parseReknitFile(`components:\n  report:\n    command: report\n    ${fields}\n${others}`, '/srv');
@@ -22,6 +23,10 @@ test.each([
   ['schedule: { cron: "@daily", timeZone: Berlin }', 'Europe/Berlin\\"?'],
   ['schedule: { cron: "@daily", timeZone: Asia/Shangai }', 'Asia/Shanghai'],
   ['schedule: { cron: "@daily", timezone: UTC }', 'timeZone'],
+  ['schedule: { cron: "@daily", timeZone: CST }', 'may mean several zones'],
+  ['schedule: { cron: "@daily", timeZone: BST }', 'may mean several zones'],
+  ['cron_restart: "0 3 * * *"', 'write  schedule: {'],
+  ['schedule: "@daily"\n    timeZone: Europe/Berlin', 'write  schedule: {'],
   ['schedule: "@daily"\n    ports: 8000', 'reknit restart NAME'],
   ['schedule: "@daily"\n    instances: 3', 'everyHost'],
   ['schedule: "@daily"\n    restart: always', 'a failed run is paged'],
@@ -42,4 +47,25 @@ test('a wildcard minute beside a fixed hour is accepted with a warning', () => {
   const result = read('schedule: "* 3 * * *"');
   expect(result.ok).toBe(true);
   expect(JSON.stringify(result)).toContain('runs in every minute');
+});
+
+test.each([
+  ['schedule: "@daily"\n    env: { TZ: Asia/Tokyo }', true],
+  ['schedule: "@daily"\n    env: { TZ: UTC }', false],
+  ['schedule: { cron: "@daily", timeZone: CET }\n    env: { TZ: Asia/Tokyo }', false],
+])('%j warns that its TZ moves no due time: %s', (fields, isWarned) => {
+  const result = read(fields);
+  expect(result.ok).toBe(true);
+  expect(JSON.stringify(result).includes('is read in UTC')).toBe(isWarned);
+});
+
+test.each([
+  ['schedule: "@daily"', '', ['change.job-becomes-service']],
+  ['', 'schedule: "@daily"', ['change.service-becomes-job']],
+  ['schedule: "@daily"', 'schedule: "@hourly"', []],
+  ['schedule: "@daily"', 'oneShot: true', []],
+  ['oneShot: true', 'schedule: "@daily"', []],
+])('the plan from %j to %j warns of %j', (before, after, codes) => {
+  const warnings = checkSchedules(read(before).file.components, read(after).file.components);
+  expect(warnings.map(({ code }) => code)).toEqual(codes);
 });

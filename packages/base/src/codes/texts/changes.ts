@@ -10,6 +10,10 @@ export const CHANGES = {
   'change.revision-lacks':
     'revision {revision} lacks {names}, which would be stopped and removed; name another one from  reknit history , or add  --confirm {confirm}',
   'change.repairs-unasked': '{name} loses  mode: {mode} , so it will be repaired without an approval',
+  'change.job-becomes-service':
+    '{name} loses its  schedule: , so it starts now and runs as a service; to end its runs, remove the whole component',
+  'change.service-becomes-job':
+    '{name} gets a  schedule: , so it stops now and runs only at its due times; to restart it at those times, schedule a job with  command: reknit restart {name}',
   'change.job-failed': '{name} starts although the job {job} has failed; see  reknit why {job}',
   'change.dependency-down': '{names} may fail, because {name} is down; see  reknit why {name}',
   'change.dependency-stopped': '{names} may fail, because {name} is stopped; start it with  reknit start {name}',

@@ -9,6 +9,9 @@ export const CHANGES = {
   'change.revision-lacks':
     '修订版本 {revision} 中没有 {names}，它们会被停止并移除；请从  reknit history  中另选一个，或加上  --confirm {confirm}',
   'change.repairs-unasked': '{name} 将失去  mode: {mode} ，此后它的修复不再需要批准',
+  'change.job-becomes-service': '{name} 将失去  schedule: ，因此会立即启动并作为服务运行；若要让它不再运行，请删除整个组件',
+  'change.service-becomes-job':
+    '{name} 将获得  schedule: ，因此会立即停止，此后只在预定时间运行；若要定时重启它，请另设一个定时任务，写上  command: reknit restart {name}',
   'change.job-failed': '任务 {job} 已失败，但 {name} 仍会启动；参见  reknit why {job}',
   'change.dependency-down': '{names} 可能失败，因为 {name} 不可用；参见  reknit why {name}',
   'change.dependency-stopped': '{names} 可能失败，因为 {name} 已停止；请用  reknit start {name}  启动它',

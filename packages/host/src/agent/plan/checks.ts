@@ -50,6 +50,7 @@ export function checkPlan(facts: Facts): readonly Finding[] {
     ...checkLinks(isOfFile ? present.shares : [], shares),
     ...checkRemovals(facts),
     ...checkModes(facts),
+    ...checkSchedules(componentsIn(present.shares), running.components),
     ...checkFailedJobs(running, started),
     ...checkDependencies(running, started),
     ...machineWarnings(running.components).map((reason) => say('change.machine', { reason })),
@@ -125,6 +126,17 @@ const checkModes = ({ target, settings }: Facts): readonly Said[] =>
   settings
     .filter(({ field, to }) => target.earlier !== undefined && field === 'recover.mode' && to === 'active')
     .map(({ component: name, from: mode }) => say('change.repairs-unasked', { name, mode }));
+
+/** Whoever drops a schedule may mean to end the runs, and whoever adds one may mean to restart the service at those times. */
+export function checkSchedules(present: Components, wanted: Components): readonly Said[] {
+  const isService = ({ schedule, policy }: ProcessComponent): boolean => schedule === undefined && policy.oneShot !== true;
+  return wanted.flatMap((next) => {
+    const { name } = next;
+    const old = present.find((each) => each.name === name);
+    if (old?.schedule !== undefined && isService(next)) return say('change.job-becomes-service', { name });
+    return old !== undefined && isService(old) && next.schedule !== undefined ? say('change.service-becomes-job', { name }) : [];
+  });
+}
 
 const isNamed = (component: ProcessComponent, names: readonly string[]): boolean =>
   [component.name, ...subjectsOf(component)].some((name) => names.includes(name));
