@@ -49,7 +49,12 @@ export async function prepareComponents(preparation: Preparation): Promise<Reado
   }
   if (!runsMore && obstacles.size > 0 && obstacles.size === components.length) throw [...obstacles.values()][0];
   await requireDatabasePorts(components, { isFirstStart: readAgentConfig(dataDir) === undefined, runsMore, ours });
-  for (const { message } of obstacles.values()) tellObstacle(`${message}. Everything else is started.`);
+  for (const [name, { message }] of obstacles) {
+    // A start runs no scheduled job, so its summary would not name this failure.
+    if (components.some((each) => each.name === name && each.schedule !== undefined))
+      tell(`${message}. Until then its runs will fail.`);
+    else tellObstacle(`${message}. Everything else is started.`);
+  }
   for (const warning of [...unenforcedLimits(components), ...fileWarnings(components)]) tell(warning);
   const declared = new Set(components.map(asRunnable).flatMap(subjectsOf));
   await stopSurplus(
