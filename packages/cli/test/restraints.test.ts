@@ -10,6 +10,13 @@ test('a pause says what it is of, whose it is, how long it lasts, and how to end
   expect(pauseSentence({ subject: 'n2', by: 'ada', until: now }, now)).toMatch(/^healing of n2, .*reknit resume n2$/);
 });
 
+test('a pause says that it holds back the runs of scheduled jobs', () => {
+  const told = (subject?: string): string => pauseSentence({ subject, by: 'ada', until: 0 }, 0, ['report']);
+  expect(told('report-0')).toMatch(/^the runs of report, .*reknit resume report$/);
+  expect(told()).toMatch(/^healing and scheduled runs, /);
+  expect(told('member-0')).toMatch(/^healing of member-0, /);
+});
+
 test('a kill switch is told where it is thrown or cannot be read', () => {
   expect(killSwitchSentence(undefined)).toBeUndefined();
   expect(killSwitchSentence({ path: '/d/kill-switch', state: 'absent' })).toBeUndefined();

@@ -17,7 +17,7 @@ const exitOf = ({ exit, outcome }: ListedRun): string => (outcome === 'failed' &
 
 function printRun({ line, paint }: Terminal, run: ListedRun): void {
   const { component, id, host, outcome, startedAt, reason, log = [] } = run;
-  const length = lengthOf(run) === '–' ? '' : ` after ${lengthOf(run)}`;
+  const length = lengthOf(run) === '–' ? '' : ` ${outcome === undefined ? 'for' : 'after'} ${lengthOf(run)}`;
   line(
     `  ${paint.bold(component)}  run ${id} on ${host}, ${describeMoment(startedAt)}: ${paintOutcome(paint, outcome)}${length}`,
   );

@@ -22,10 +22,12 @@ type Flags = QueryOptions & { readonly for?: number; readonly fleet?: boolean; r
 type Change<Answer> = (agent: AgentConnection, scope: PauseScope) => Promise<Answer>;
 type InForce = Pick<AgentStatus, 'pauses'> | Pick<AgentStatus, 'modes'>;
 
-function fleetOf(flags: Flags) {
+function configOf(flags: Flags) {
   const site = siteOf(flags.remote ?? flags.endpoints);
-  return typeof site === 'string' ? readAgentConfig(site)?.gossip : undefined;
+  return typeof site === 'string' ? readAgentConfig(site) : undefined;
 }
+
+const fleetOf = (flags: Flags) => configOf(flags)?.gossip;
 
 const howToReachOthers = (flags: Flags): string =>
   flags.remote !== undefined || fleetOf(flags)?.remoteCommands === true ? 'use --fleet' : 'type it there too';
@@ -116,7 +118,8 @@ export function whyNotResumed({
 function show(inForce: InForce, none: string, flags: Flags, shortfall: string | undefined): number {
   const { line, paint } = terminalFor(flags);
   const ofHost = flags.host === undefined ? '' : ` --host ${flags.host}`;
-  const lines = restraintLines(paint, inForce, flags.fleet === true ? ' --fleet' : ofHost);
+  const jobs = (configOf(flags)?.components ?? []).flatMap(({ name, schedule }) => (schedule === undefined ? [] : name));
+  const lines = restraintLines(paint, inForce, jobs, flags.fleet === true ? ' --fleet' : ofHost);
   if (flags.json === true) jsonDocument<'pauses' | 'modes'>({ format: 1, ...inForce });
   for (const text of lines.length === 0 ? [`  ${none}`] : lines) line(text);
   if (shortfall === undefined) return EXIT.ok;

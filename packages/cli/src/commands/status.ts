@@ -215,7 +215,8 @@ function show(terminal: Terminal, report: Report): void {
   const ofStore = agent?.backup === undefined ? [] : backupLines(paint, agent.backup, Date.now());
   for (const line of [...ofStore, ...databaseBackupLines(paint, conditions), ...watchLines(paint, agent, conditions)])
     terminal.line(line);
-  showAgent(terminal, agent);
+  const jobs = conditions.filter(({ kind }) => kind === 'schedule').map(({ name }) => name);
+  showAgent(terminal, agent, jobs);
   for (const { text } of report.unsafe ?? []) terminal.line(`  ${paint.red('unsafe')}  ${text}`);
   const note = noteOnOtherDirectory(cluster);
   if (note !== undefined) terminal.line(`  ${paint.yellow('note')}  ${note}`);
@@ -234,7 +235,7 @@ const warningsOf = (agent: AgentStatus | undefined): readonly string[] =>
   ].filter((text) => text !== undefined);
 
 /** Prints what the agent is doing, what restrains it, and which other agents it knows. */
-function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
+function showAgent(terminal: Terminal, agent: AgentStatus | undefined, jobs: readonly string[]): void {
   const { paint } = terminal;
   for (const subject of agent?.subjects ?? []) for (const line of subjectLines(paint, subject)) terminal.line(line);
   for (const line of (agent?.subjects ?? []).flatMap((each) => stayLines(paint, each))) terminal.line(line);
@@ -246,7 +247,7 @@ function showAgent(terminal: Terminal, agent: AgentStatus | undefined): void {
   for (const change of rolloutsOf(agent).flatMap((each) => rolloutSentence(each) ?? []))
     terminal.line(`  ${paint.yellow('change')}  ${change}`);
   for (const text of warningsOf(agent)) terminal.line(`  ${paint.red('warning')}  ${text}`);
-  for (const line of restraintLines(paint, agent)) terminal.line(line);
+  for (const line of restraintLines(paint, agent, jobs)) terminal.line(line);
   for (const host of agent?.drainedHosts ?? [])
     terminal.line(`  ${paint.yellow('drained')}  host ${host} takes no instances; undo with  reknit host undrain ${host}`);
   const thrown = killSwitchSentence(agent?.killSwitch);

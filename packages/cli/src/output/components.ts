@@ -26,7 +26,8 @@ export const onlyWatches = ({ isOfWatch, components = [] }: Pick<AgentConfig, 'i
   isOfWatch === true && components.every(({ policy }) => policy.isOwned);
 
 export function describeComponents(components: readonly ProcessComponent[]): readonly string[] {
-  return components.map(({ name, instances, ports, command, policy, driver, replication, proxy, unit, container }) => {
+  return components.map(({ name, instances, ports, command, policy, driver, replication, proxy, unit, container, schedule }) => {
+    if (schedule !== undefined) return `${name} at ${schedule.cron} ${schedule.timeZone}: ${command.join(' ')}`;
     const restraint = policy.mode === 'active' ? '' : ` (${policy.mode} only)`;
     if ((unit ?? container) !== undefined)
       return `${name}: ${unit === undefined ? `container ${container}` : `unit ${unit}`}${restraint}`;
