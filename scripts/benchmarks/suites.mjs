@@ -32,7 +32,7 @@ export const usage = {
   words: 'SUITE',
   notes: `${KINDS.map((kind) => `  ${kind.padEnd(10)} ${SECTIONS[kind].title}`).join('\n')}
 
-Without a SUITE it runs all but diagnosis and monitors, which take 45 minutes. These and failover need root.`,
+Without a SUITE it runs all but diagnosis, monitors and outages, which take an hour. These and failover need root.`,
   examples: ['--quick', 'put kill --protocol raft,paxos,zab --peers none', 'scale --keys 200000 --parts operations,stream'],
 };
 
@@ -42,7 +42,7 @@ export function run({ peers, peersOnly, protocol, load, rate, data, cpuProf, ...
   process.on('SIGINT', () => process.exit(130)).on('SIGTERM', () => process.exit(143));
   return measure({
     ...values,
-    suites: suites.length > 0 ? suites : KINDS.filter((kind) => kind !== 'diagnosis' && kind !== 'monitors'),
+    suites: suites.length > 0 ? suites : KINDS.filter((kind) => !['diagnosis', 'monitors', 'outages'].includes(kind)),
     peers: peers?.filter((peer) => peer !== 'none'),
     reknit: peersOnly ? [] : protocol.map((name) => REKNITS[name]),
     loads: load ?? (values.quick ? ['idle'] : LOADS),

@@ -1,11 +1,7 @@
 // Scores reknit watch beside Monit on the faults of a realistic server.
-import { tmpdir } from 'node:os';
-import { findSystem } from '../../bench/dist/cluster/systems.js';
-import { report } from '../../bench/dist/measure.js';
-import { describeMachine } from '../../bench/dist/report/machine.js';
-import { saveResult } from '../../bench/dist/report/results.js';
 import { compareCosts } from '../../bench/dist/watch/cost.js';
 import { FAULTS } from '../../bench/dist/watch/faults.js';
+import { measureAndKeep } from '../../bench/dist/watch/keep.js';
 import { liveOrdinarily } from '../../bench/dist/watch/ordinary.js';
 import { measureMonitors, PUBLISHED } from '../../bench/dist/watch/trials.js';
 import { choice, flag, number, requireKnown, text, UsageError, whole } from '../runner/options.mjs';
@@ -29,19 +25,11 @@ ${FAULTS.map(({ name, what }) => `  ${name.padEnd(20)} ${what}`).join('\n')}`,
   examples: ['full-disk hung-job --only reknit --well 60', '--ordinary 60', '--cost --baseline ../reknit-0.7.0'],
 };
 
-async function runFaults(names, { docs, ...trial }) {
+function runFaults(names, { docs, ...trial }) {
   const isAsPublished = names.length === 0 && !trial.only && trial.well === PUBLISHED.well && trial.wait === PUBLISHED.wait;
   if (docs && !isAsPublished) throw new UsageError('--docs needs all faults and all monitors, with the default times.');
-  const systems = [{ name: 'reknit', version: findSystem('reknit', []).version }];
-  const run = { kind: 'monitors', startedAt: new Date().toISOString(), machine: describeMachine(tmpdir()), systems };
   const faults = FAULTS.filter(({ name }) => names.length === 0 || names.includes(name));
-  const result = { ...run, ...(await measureMonitors(faults, trial)) };
-  const file = saveResult(result);
-  report([file], { docs: false });
-  console.log(`kept in ${file}`);
-  if (result.failures.length > 0) return false;
-  if (docs) report([file], { docs });
-  return true;
+  return measureAndKeep('monitors', () => measureMonitors(faults, trial), docs);
 }
 
 export async function run({ ordinary, cost, baseline, ...values }, names) {

@@ -321,6 +321,47 @@ export interface MonitorsResult extends Sampled<'monitors', MonitorsSample> {
   readonly failures: readonly string[];
 }
 
+/** The programs are declared in a reknit.yaml, or are units under `reknit watch`. */
+export const WAYS = ['declared', 'watched'] as const;
+export type Way = (typeof WAYS)[number];
+
+/** What the pages, or the log's end, tell about one outage. */
+export interface Verdict {
+  readonly isDetected: boolean;
+  readonly isExact: boolean;
+  readonly leadsToCure: boolean;
+  /** The words that blame something innocent. */
+  readonly blames: readonly string[];
+}
+
+export interface OutageSample extends Turn {
+  readonly name: string;
+  readonly what: string;
+  readonly report: string;
+  readonly way: Way;
+  /** A run without Reknit lacks these two. The status is that at the end, and is not scored. */
+  readonly reknit?: Verdict;
+  readonly status?: string;
+  readonly log: Verdict;
+  /** The harm was gone at the end, without a person. */
+  readonly hasEnded: boolean;
+  readonly visits: string;
+  /** The seconds count from the fault. An early page came before it began. */
+  readonly pages: readonly {
+    readonly seconds: number;
+    readonly text: string;
+    readonly isEnd: boolean;
+    readonly isEarly: boolean;
+  }[];
+  /** The last lines of the failing service and of the root, by their names. */
+  readonly logEnds: Readonly<Record<string, string>>;
+}
+
+export interface OutagesResult extends Sampled<'outages', OutageSample> {
+  /** The trials that gave no sample, each with the reason. */
+  readonly failures: readonly string[];
+}
+
 /** The page has its sections in this order. */
 export interface Results {
   readonly put: ThroughputResult<'put'>;
@@ -340,6 +381,7 @@ export interface Results {
   readonly drill: DrillResult;
   readonly diagnosis: DiagnosisResult;
   readonly monitors: MonitorsResult;
+  readonly outages: OutagesResult;
 }
 
 export type Kind = keyof Results;
@@ -361,6 +403,7 @@ export const KINDS: readonly Kind[] = [
   'drill',
   'diagnosis',
   'monitors',
+  'outages',
 ];
 export type Result = Results[Kind];
 /** The measurements of a suite, without the description of the run. */

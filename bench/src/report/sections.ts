@@ -19,6 +19,7 @@ import { renderIdle } from './render-idle.js';
 import { renderKill } from './render-kill.js';
 import { renderLock } from './render-lock.js';
 import { renderMonitors } from './render-monitors.js';
+import { renderOutages } from './render-outages.js';
 import { renderScale } from './render-scale.js';
 import { renderShards } from './render-shards.js';
 import { renderSnapshot } from './render-snapshot.js';
@@ -171,5 +172,16 @@ export const SECTIONS: { readonly [K in Kind]: Section<Results[K]> } = {
       'In the first run the rules had not seen these faults: Reknit noticed 24, 23 of them within a minute, and named the cause of 21. [The method](../bench/src/watch/README.md#scoring) has that score.',
     ].join('\n'),
     render: renderMonitors,
+  },
+  outages: {
+    title: "Does a page tell more than the log's end?",
+    how: [
+      'A server with nginx, PHP-FPM, gunicorn, a worker, a timer, MariaDB, PostgreSQL and Redis gets one outage from a public report.',
+      'Its programs are *declared* in a `reknit.yaml` with probes, or are units that are *watched* without a file. Reknit manages no database.',
+      "The log's end is the last 20 lines of the failing service and of the root, for a reader who is told when and where to look.",
+      'Pages count for two minutes, and the patterns are model-labelled. They were fixed without sight of the rules, so only the first run was blind.',
+      '[The method](../bench/src/watch/README.md#held-out-outages) explains the rows.',
+    ].join('\n'),
+    render: renderOutages,
   },
 };

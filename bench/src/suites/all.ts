@@ -3,6 +3,8 @@ import type { SystemName } from '../cluster/systems.js';
 import type { Options } from '../options.js';
 import { type Body, type Kind, type OutageKind, SCALE_PARTS, SHARDS_PARTS, type ThroughputKind } from '../report/results.js';
 import { FAULTS } from '../watch/faults.js';
+import { OUTAGES } from '../watch/outages/faults.js';
+import { measureOutages, PUBLISHED_OUTAGES } from '../watch/outages/trials.js';
 import { measureMonitors, PUBLISHED } from '../watch/trials.js';
 import { measureAgent } from './agent/agent.js';
 import { measureComponents } from './component.js';
@@ -145,6 +147,12 @@ export const SUITES: { readonly [K in Kind]: Suite<K> } = {
     rounds: 1,
     quickRounds: 1,
     measure: () => measureMonitors(FAULTS, PUBLISHED),
+  },
+  outages: {
+    peers: [],
+    rounds: 1,
+    quickRounds: 1,
+    measure: () => measureOutages(OUTAGES, PUBLISHED_OUTAGES),
   },
 };
 

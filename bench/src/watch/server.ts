@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Monitor } from '../report/results.js';
 import type { Harm } from './faults.js';
-import { bootMachine, CHECKOUT, debianPackage, type TestMachine } from './machine.js';
+import { addPackages, bootMachine, CHECKOUT, debianPackage, type TestMachine } from './machine.js';
 
 const FILES = 'bench/src/watch/server';
 const INSIDE = `/opt/checkout/${FILES}`;
@@ -15,6 +15,16 @@ const RECENT_MS = 15_000;
 const START_MS_MAX = 90_000;
 
 export const MONIT_CONFIGURATION: string = readFileSync(join(CHECKOUT, FILES, 'monit.conf'), 'utf8');
+
+/** What runs on a server. All have the same outside, and serve the same visitors. */
+export interface Site {
+  /** It lies beside this file, and has setup.sh and functions.sh. The latter follows that of the shop. */
+  readonly folder: string;
+  /** Debian's packages that the test machine lacks. */
+  readonly packages?: readonly string[];
+}
+
+const SHOP: Site = { folder: 'server' };
 
 export interface Traffic {
   readonly visitsPerSecond?: number;
@@ -44,23 +54,25 @@ export class Server implements AsyncDisposable {
   readonly pages: Page[] = [];
   readonly visits: Visit[] = [];
   readonly #machine: TestMachine;
+  readonly #functions: string;
   #world: ChildProcessWithoutNullStreams | undefined;
   #hasTestPage = false;
 
-  private constructor(machine: TestMachine) {
+  private constructor(machine: TestMachine, folder: string) {
     this.#machine = machine;
+    this.#functions = [...new Set([INSIDE, folder])].map((each) => `. ${each}/functions.sh`).join('\n');
   }
 
-  /** Returns when the server is well under light traffic. No monitor runs yet. */
-  static async start(prepare = ''): Promise<Server> {
-    const server = new Server(await bootMachine());
+  /** Returns when the server is well under light traffic. No monitor runs yet, unless `prepare` starts one. */
+  static async start(prepare = '', site: Site = SHOP): Promise<Server> {
+    const folder = join(INSIDE, '..', site.folder);
+    const server = new Server(await bootMachine(), folder);
     try {
+      if (site.packages !== undefined) await addPackages(server.#machine, site.packages);
       await server.run(`. ${INSIDE}/network.sh`);
       server.#startWorld();
-      await server.run(`. ${INSIDE}/setup.sh\ncd\n${prepare}`);
-      await server.run(
-        `for path in / '/search?q=1'; do curl -fsk --retry 30 --retry-delay 1 --retry-all-errors "https://shop.example$path"; done`,
-      );
+      await server.run(`. ${folder}/setup.sh\ncd\n${prepare}`);
+      await server.run('wait_for_shop');
       server.setTraffic(LIGHT);
       if (!(await server.waitForHarms((harms) => harms.length === 0, START_MS_MAX))) throw new Error(await server.describe());
       return server;
@@ -72,7 +84,7 @@ export class Server implements AsyncDisposable {
 
   /** Runs shell commands as root, with the functions of functions.sh. */
   run(script: string): Promise<string> {
-    return this.#machine.run(`. ${INSIDE}/functions.sh\n${script}`);
+    return this.#machine.run(`${this.#functions}\n${script}`);
   }
 
   setTraffic(traffic: Traffic): void {
@@ -89,8 +101,8 @@ export class Server implements AsyncDisposable {
   }
 
   /** Its test page proves that a silence is not that of a broken channel. */
-  async startReknit(): Promise<void> {
-    const output = await this.run('reknit watch --enable --page http://192.0.2.2:9000/');
+  async startReknit(command = 'reknit watch --enable --page http://192.0.2.2:9000/'): Promise<void> {
+    const output = await this.run(command);
     for (const end = Date.now() + START_MS_MAX; !this.#hasTestPage; await sleep(100))
       if (Date.now() > end) throw new Error(`no test page has arrived from Reknit:\n${output}`);
   }
@@ -128,15 +140,19 @@ export class Server implements AsyncDisposable {
     return true;
   }
 
+  /** Throws if any visit has failed so far. */
+  async requireWell(): Promise<void> {
+    if (this.visits.length === 0 || this.failedVisits(0).length > 0 || (await this.harms()).length > 0)
+      throw new Error(`the server was not well before the fault; ${this.describeVisits(0)}\n${await this.describe()}`);
+  }
+
   failedVisits(since: number): readonly Visit[] {
     return this.visits.filter(({ at, answer }) => at >= since && answer !== 200);
   }
 
   /** Says how the visitors fare, and what the server has logged last. */
   async describe(): Promise<string> {
-    const { stdout } = await this.#machine.try(`exec 2>&1; journalctl -n 15 -o cat -u storefront -u db-backup -u price-feed
-      tail -n 3 /var/log/nginx/error.log /var/log/postgresql/*.log /var/log/redis/*.log
-      for id in $(docker ps -aq); do docker logs --tail 5 $id; done`);
+    const stdout = await this.#ask('last_logs');
     return `harms: ${(await this.harms()).join(', ') || 'none'}; ${this.describeVisits(Date.now() - RECENT_MS)}\n${stdout}`;
   }
 
@@ -147,14 +163,17 @@ export class Server implements AsyncDisposable {
     return `${failed.length} of ${all} visits failed${kinds.size === 0 ? '' : ` (${[...kinds].join(', ')})`}`;
   }
 
-  async reknitStatus(): Promise<string> {
-    return (
-      await this.#machine.try('exec 2>&1; reknit status; reknit incidents; tail -n 20 /var/lib/reknit-watch/agent/agent.log')
-    ).stdout;
+  reknitStatus(): Promise<string> {
+    return this.#ask('reknit status; reknit incidents; reknit logs -n 20 agent');
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#machine.stop();
+  }
+
+  /** Returns all output, also of commands that fail. */
+  async #ask(script: string): Promise<string> {
+    return (await this.#machine.try(`exec 2>&1\n${this.#functions}\n${script}`)).stdout;
   }
 
   #startWorld(): void {

@@ -31,30 +31,43 @@ interface Trial {
   readonly server: Server;
 }
 
-export async function measureMonitors(faults: readonly Fault[], options: TrialOptions): Promise<Body<'monitors'>> {
-  const [samples, failures] = [new Map<Fault, MonitorsSample>(), [] as string[]];
-  let monitVersion = '';
+/** Gives each case a server of its own. A case that throws becomes a failure, and the others go on. */
+export async function onServers<Case extends { readonly name: string }, Sample>(
+  cases: readonly Case[],
+  jobs: number,
+  start: (each: Case) => Promise<Server>,
+  measure: (each: Case, server: Server) => Promise<Sample>,
+): Promise<{ readonly samples: readonly Sample[]; readonly failures: readonly string[] }> {
+  const [samples, failures] = [new Map<Case, Sample>(), [] as string[]];
   // A start takes a processor, so they take turns.
   let lastStart: Promise<unknown> = Promise.resolve();
-  const queue = faults.entries();
+  const queue = cases.values();
   const work = async (): Promise<void> => {
-    for (const [index, fault] of queue) {
+    for (const each of queue) {
       try {
-        const start = lastStart.then(() => Server.start(`WELL_SECONDS=${options.well}\n${fault.prepare ?? ''}`));
-        lastStart = start.catch(() => undefined);
-        await using server = await start;
-        const trial = { fault, server, phase: (index + 0.5) / faults.length };
-        monitVersion = await startMonitors(trial, options);
-        samples.set(fault, await runTrial(trial, options));
+        const started = lastStart.then(() => start(each));
+        lastStart = started.catch(() => undefined);
+        await using server = await started;
+        samples.set(each, await measure(each, server));
       } catch (error) {
-        failures.push(`${fault.name}: ${error instanceof Error ? error.message : error}`);
+        failures.push(`${each.name}: ${error instanceof Error ? error.message : error}`);
         console.log(`\n== FAILED: ${failures.at(-1)}`);
       }
     }
   };
-  await Promise.all(Array.from({ length: options.jobs }, work));
-  const lines = { reknit: 0, monit: countLines(MONIT_CONFIGURATION), commands: 0 };
-  return { samples: faults.flatMap((fault) => samples.get(fault) ?? []), failures, monitVersion, lines };
+  await Promise.all(Array.from({ length: jobs }, work));
+  return { samples: cases.flatMap((each) => samples.get(each) ?? []), failures };
+}
+
+export async function measureMonitors(faults: readonly Fault[], options: TrialOptions): Promise<Body<'monitors'>> {
+  let monitVersion = '';
+  const start = (fault: Fault): Promise<Server> => Server.start(`WELL_SECONDS=${options.well}\n${fault.prepare ?? ''}`);
+  const measured = await onServers(faults, options.jobs, start, async (fault, server) => {
+    const trial = { fault, server, phase: (faults.indexOf(fault) + 0.5) / faults.length };
+    monitVersion = await startMonitors(trial, options);
+    return runTrial(trial, options);
+  });
+  return { ...measured, monitVersion, lines: { reknit: 0, monit: countLines(MONIT_CONFIGURATION), commands: 0 } };
 }
 
 /** Returns Monit's version, at the time for the fault. */
@@ -73,8 +86,7 @@ async function startMonitors({ server, phase }: Trial, { well, only }: TrialOpti
 
 async function runTrial(trial: Trial, options: TrialOptions): Promise<MonitorsSample> {
   const { fault, server } = trial;
-  if (server.visits.length === 0 || server.failedVisits(0).length > 0 || (await server.harms()).length > 0)
-    throw new Error(`the server was not well before the fault; ${server.describeVisits(0)}\n${await server.describe()}`);
+  await server.requireWell();
   const beganAt = Date.now();
   await server.run(fault.inject);
   const injection = { beganAt, endedAt: Date.now() };

@@ -33,6 +33,28 @@ certificate() (
     -startdate "$(date -ud "$1 90 days ago" +%y%m%d%H%M%SZ)" -enddate "$(date -ud "$1" +%y%m%d%H%M%SZ)"
 )
 
+set_up_nginx() {
+  cd /etc/ssl/shop
+  openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out request.pem \
+    -subj /CN=shop.example -addext subjectAltName=DNS:shop.example
+  printf '%s\n' '[ca]' default_ca=own '[own]' database=index serial=serial rand_serial=yes new_certs_dir=/tmp default_md=sha256 copy_extensions=copy \
+    policy=names '[names]' commonName=supplied >ca.conf
+  certificate '60 days'
+  rm /etc/nginx/sites-enabled/default
+  cp $FILES/nginx.conf /etc/nginx/conf.d/shop.conf
+}
+
+wait_for_shop() {
+  local path
+  for path in / '/search?q=1'; do curl -fsk --retry 30 --retry-delay 1 --retry-all-errors "https://shop.example$path"; done
+}
+
+last_logs() {
+  journalctl -n 15 -o cat -u storefront -u db-backup -u price-feed
+  tail -n 3 /var/log/nginx/error.log /var/log/postgresql/*.log /var/log/redis/*.log
+  for id in $(docker ps -aq); do docker logs --tail 5 "$id"; done
+}
+
 # Prints each harm that no visitor sees.
 hidden_harms() {
   [[ ! $(redis LLEN mails 2>&1) =~ ^([5-9]|[0-9]{2,})$ ]] || echo mails

@@ -65,17 +65,6 @@ WantedBy=multi-user.target
 UNIT
 }
 
-set_up_nginx() {
-  cd /etc/ssl/shop
-  openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out request.pem \
-    -subj /CN=shop.example -addext subjectAltName=DNS:shop.example
-  printf '%s\n' '[ca]' default_ca=own '[own]' database=index serial=serial rand_serial=yes new_certs_dir=/tmp default_md=sha256 copy_extensions=copy \
-    policy=names '[names]' commonName=supplied >ca.conf
-  certificate '60 days'
-  rm /etc/nginx/sites-enabled/default
-  cp $FILES/nginx.conf /etc/nginx/conf.d/shop.conf
-}
-
 set_up_backend() {
   mkdir -p /srv/backend/image/app
   cp $FILES/docker-compose.yml /srv/backend/
