@@ -82,7 +82,7 @@ async function runTrial({ name, outage, way }: Trial, server: Server, options: O
 }
 
 async function liveWell({ earlier }: Outage, server: Server, wellMs: number): Promise<void> {
-  await sleep(Math.max(0, wellMs - (earlier === undefined ? 0 : EARLIER_MS)));
+  await sleep(earlier === undefined ? wellMs : Math.max(wellMs / 2, wellMs - EARLIER_MS));
   await server.requireWell();
   if (earlier === undefined) return;
   await server.run(earlier);
