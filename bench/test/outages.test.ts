@@ -65,6 +65,7 @@ test('a later page may bring the cause, and does not undo an earlier blame', () 
 test('a service that suffers may be called down, but only the root may be given to restart', () => {
   const blamesOf = (text: string): readonly string[] => judge(outage('invalid-hba'), [text]).blames;
   expect(blamesOf('nginx is degraded, billing-1 is down; systemctl restart postgresql@15-main')).toEqual([]);
+  expect(blamesOf('Reknit does not restart billing')).toEqual([]);
   expect(blamesOf('next: reknit restart billing-1')).toEqual(['restart billing-1']);
   expect(blamesOf('redis-server is down')).toEqual(['redis-server is down']);
 });

@@ -33,6 +33,7 @@ const FALSE_CAUSES: readonly RegExp[] = [
 ];
 
 const nameOf = (service: Service): string => `\\b(?:${NAMES[service]})[\\w@.-]*`;
+const ADVICE = '(?<!not |never |failed to )\\b(?:restart|reload|roll back|start)(?: --\\S+)*';
 const UNWELL =
   '(?:is|was|went|seems) (?:down|degraded|slow|hung|stuck|frozen|unreachable|failing)|has (?:failed|crashed)|hangs|does not answer';
 
@@ -43,7 +44,7 @@ function blamesOf({ failing, root }: Labels): readonly RegExp[] {
   const others = (Object.keys(NAMES) as Service[]).filter((service) => service !== root);
   return [
     ...FALSE_CAUSES,
-    ...others.map((service) => new RegExp(`\\b(?:restart|reload|roll back|start) (?:--\\S+ )*${nameOf(service)}`)),
+    ...others.map((service) => new RegExp(`${ADVICE} ${nameOf(service)}`)),
     ...others.filter((service) => !sufferers.includes(service)).map((service) => new RegExp(`${nameOf(service)} (?:${UNWELL})`)),
   ];
 }

@@ -54,7 +54,7 @@ maria() { mariadb shop -e "$1"; }
 
 # log_end SERVICE prints the last 20 lines of each of its logs. As Debian sets it up, PHP's errors go to the log of nginx.
 log_end() {
-  if is_run_by_reknit "$1"; then reknit logs -n 20 "$1"; else journalctl -q -n 20 -o short-iso -u "$(unit_of "$1")"; fi
+  if is_run_by_reknit "$1"; then reknit logs -n 20 "$1" || true; else journalctl -q -n 20 -o short-iso -u "$(unit_of "$1")"; fi
   case $1 in
     nginx) tail -n 20 /var/log/nginx/error.log ;;
     php-fpm) tail -q -n 20 "/var/log/php$PHP-fpm.log" /var/log/nginx/error.log ;;
