@@ -20,7 +20,7 @@ export const usage = {
   notes: `It needs root. bench/src/watch/README.md has the method. The last of these runs only if it is named:
 
 ${KNOWN.map(({ name, what }) => `  ${name.padEnd(20)} ${what}`).join('\n')}`,
-  examples: ['--only peers --well 5', 'rehearsal --well 40 --wait 60', 'crashed-table --only declared'],
+  examples: ['--only peers --well 6', 'rehearsal --well 40 --wait 60', 'crashed-table --only declared'],
 };
 
 export function run({ docs, ...trial }, names) {

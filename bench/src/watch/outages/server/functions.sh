@@ -23,7 +23,7 @@ is_run_by_reknit() { is_declared && [[ " ${PROGRAMS[*]} " == *" $(unit_of "$1") 
 
 # restart SERVICE asks whoever runs it. The start may fail.
 restart() {
-  if is_run_by_reknit "$1"; then reknit restart --force --no-wait "$1"; else systemctl restart "$(unit_of "$1")" || true; fi
+  if is_run_by_reknit "$1"; then reknit restart --force --no-wait "$1-1"; else systemctl restart "$(unit_of "$1")" || true; fi
 }
 
 # The services keep running. Without Reknit it does nothing.
@@ -38,16 +38,17 @@ restart_agent() {
 
 # reboot_services [COMMAND...] stands for a reboot, which a test machine does not survive. The command runs while all is down.
 reboot_services() {
-  local units=("${PROGRAMS[@]}") watch=()
+  local unit units=("${PROGRAMS[@]}") watch=()
   ! is_declared || units=(reknit)
   [ ! -e /var/lib/reknit-watch ] || is_declared || watch=(reknit-watch)
-  systemctl stop "${watch[@]}" price-feed.timer
-  systemctl stop "${units[@]}"
+  # systemd does not say here that it shuts down. So the agent goes first, or it would take these stops for faults.
+  for unit in "${watch[@]}" "${units[@]}" price-feed.timer; do systemctl stop "$unit"; done
   systemctl stop "${DATABASES[@]}"
   rm -rf /run/billing /run/php
   "${@:-true}"
   systemd-tmpfiles --create --prefix /run/billing --prefix /run/php
-  systemctl start "${DATABASES[@]}" "${units[@]}" "${watch[@]}" price-feed.timer || true
+  systemctl start price-feed.timer
+  systemctl start "${DATABASES[@]}" "${units[@]}" "${watch[@]}" || true
 }
 
 maria() { mariadb shop -e "$1"; }
