@@ -105,6 +105,7 @@ export const OF_PROGRAM: Values = {
   ],
   verify: [[HTTP, { soak: '1s' }], [{ tcp: ADDRESS }], [{ tcp: '127.0.0.1:1' }]],
   upstreams: [UPSTREAM, { ...UPSTREAM, reload: COMMANDS[1], hosts: ['b'] }],
+  schedule: [{ cron: '@daily', timeZone: 'Europe/Berlin', timeout: '1m', catchUp: '1h', everyHost: true, safeToRepeat: true }],
   'rollout.drain': COMMANDS,
   'rollout.undrain': COMMANDS,
   'rollout.probe': [{ ...HTTP, http: 'http://127.0.0.1:1/' }, { tcp: '127.0.0.1:1' }],
