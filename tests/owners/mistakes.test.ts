@@ -62,11 +62,35 @@ it('reports an enabled unit after reset-failed or a stray kill, shows its stop, 
   await until('systemctl is-failed reset');
   await machine.run('systemctl reset-failed; systemctl stop stopped; kill $(systemctl show -P MainPID killed)');
   const found = await look();
-  await machine.run('systemctl disable reset killed stopped');
+  await machine.run('systemctl disable reset killed');
+  const once = await machine.try('reknit watch --once');
+  await machine.run('systemctl disable stopped');
+  expect(once).toMatchObject({ code: 1, stdout: expect.stringMatching(/1 of \d+ services? is stopped/) });
   expect(found.reset).toMatch(/^down: .*reset\.conf/);
   expect(found.killed).toMatch(/^down: .*SIGTERM/);
   expect(found.stopped).toMatch(/^stopped: it was stopped through systemd/);
   expect(found.done).toBeUndefined();
+});
+
+it('lists a socket that has failed with its service only once the service is dismissed', async () => {
+  await machine.write('/etc/systemd/system/echo.socket', '[Socket]\nListenStream=127.0.0.1:7007');
+  await machine.write('/etc/systemd/system/echo.service', '[Service]\nExecStart=/bin/false');
+  await machine.run('systemctl start echo.socket; curl -sm 2 127.0.0.1:7007 || true');
+  await until('systemctl is-failed echo.socket');
+  const listed = async (): Promise<readonly string[]> => Object.keys(await look()).filter((name) => name.startsWith('echo'));
+  expect(await listed()).toEqual(['echo']);
+  await machine.run('systemctl reset-failed echo.service');
+  expect(await listed()).toEqual(['echo.socket']);
+  await machine.run('systemctl reset-failed echo.socket');
+});
+
+it('takes a failed command without a name for no service, and a detached container for one', async () => {
+  const before = Object.keys(await look());
+  await machine.run('docker run app false || true; systemd-run --wait false || true; docker wait $(docker run -d app false)');
+  const detached = await machine.run('docker ps --latest --format {{.Names}}');
+  const added = Object.keys(await look()).filter((name) => !before.includes(name));
+  await machine.run(`docker rm ${detached}`);
+  expect(added).toEqual([detached]);
 });
 
 it('does not say that a server has finished at its start if it ran until its own stop command', async () => {
@@ -94,6 +118,8 @@ it('takes the names that systemd and Docker use, and claims no answer that it ha
 
 it('tells another user that the watch needs sudo', async () => {
   expect(await said(`cd /; ${AS_NOBODY} env HOME=/nonexistent reknit why nginx`)).toContain('use  sudo reknit why nginx');
+  const edit = await machine.try(`cd /; ${AS_NOBODY} env HOME=/tmp/nobody reknit watch --ignore nginx`);
+  expect(edit).toMatchObject({ code: 2, stderr: expect.stringContaining('runs here as root; use sudo') });
 });
 
 it('tells each failure once, claims no repair, and ends the alarm of what was mended or dismissed', async () => {
@@ -113,6 +139,18 @@ it('tells each failure once, claims no repair, and ends the alarm of what was me
   expect(status).not.toMatch(/under way|of 1 instance/);
   await machine.run(`cd /etc; touch ${loops.map((name) => `${name}.conf`).join(' ')}; systemctl reset-failed job`);
   await vi.waitFor(async () => expect(await said('reknit status')).toMatch(/no failure was found.*no open incident/s), SOON);
+});
+
+it('tells a file without its directory that the watch runs', async () => {
+  await machine.write('/root/bare/extra.yaml', 'components: { nginx: { unit: nginx } }');
+  expect(await said('cd bare; reknit apply -f extra.yaml')).toContain('reknit watch --print');
+});
+
+it('calls a found service down once a file gives it a mistyped unit', async () => {
+  await machine.run(`cd bare; printf 'data: /var/lib/reknit-watch\\nwatch: true\\n' >plain.yaml
+    (cat plain.yaml; echo 'components: { nginx: { unit: ngnix } }') >typo.yaml; reknit apply -f typo.yaml || true`);
+  await vi.waitFor(async () => expect(await said('reknit status')).toMatch(/down +nginx: .*systemd knows no ngnix/), SOON);
+  await machine.run('reknit apply -f bare/plain.yaml');
 });
 
 it('pages the reason for a mistyped name, and says how to end a forgotten watch', async () => {

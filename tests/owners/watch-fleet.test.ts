@@ -78,6 +78,9 @@ it('traces the errors of a proxy on one host to the service on the other, and pa
 }, 300_000);
 
 it('ignores a service on all hosts through the file', async () => {
+  const refused = { code: 2, stderr: expect.stringContaining('reknit apply --fleet') };
+  expect(await desk.try('reknit watch --ignore mailer')).toMatchObject(refused);
+  expect(await a.try('reknit watch --disable')).toMatchObject(refused);
   await desk.run(`sed -i 's/^watch: true/watch: { ignore: [mailer] }/' fleet/reknit.yaml; reknit apply --fleet`);
   await vi.waitFor(() => desk.run('reknit status'), SOON);
   for (const host of ['a', 'b']) await isPaged(new RegExp(`^resolved: mailer-on-${host}`));

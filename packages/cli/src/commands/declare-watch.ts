@@ -68,7 +68,7 @@ Further fields of "pages:" follow after spaces, such as 'https://ntfy.example.co
 
 Exit codes:
   0  no failure was found, or the watch was started, changed or stopped
-  1  a channel has refused its test; with --once: something is broken or has a warning, or an owner that runs does not answer
+  1  a channel has refused its test; with --once: something is broken, is stopped or has a warning, or an owner that runs does not answer
   2  invalid arguments
   3  neither systemd nor Docker answers`,
     )

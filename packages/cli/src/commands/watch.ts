@@ -1,12 +1,14 @@
 // `reknit watch`: what is broken among the units and containers of this machine, and then the ordinary agent on what was found.
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { printable, shellWord } from '@reknit/base';
 import { isHeartbeat } from '@reknit/config';
 import { readFound } from '@reknit/host/agent';
 import {
   deploymentIn,
   isAgentRunning,
+  isOnlyRootWatching,
   isWatch,
+  nearbyFleetFolder,
   pathToStart,
   readAgentConfig,
   requireLinux,
@@ -14,7 +16,7 @@ import {
   watchDirectory,
   watchingDeployment,
 } from '@reknit/operations/cluster';
-import { poll } from '@reknit/operations/common';
+import { invalidError, poll } from '@reknit/operations/common';
 import {
   claimWatch,
   declarationText,
@@ -78,16 +80,32 @@ export async function watch({ once, print, detach, enable, disable, ...flags }: 
   if (print === true) return await printDeclaration(ofFile ?? directory);
   if (once === true) return await lookOnce(ofFile ?? directory, flags);
   const dataDir = pathToStart(directory);
-  if (disable === true) return await disableUnit(dataDir);
+  if (disable === true) return await disableUnit(dataDir, ofFile);
   if (ofFile !== undefined && !(await isAgentRunning(dataDir))) throw watchedByFile(ofFile);
   if (enable === true) requireUnitAccess('--enable');
   await requireWatchDirectory(dataDir);
   const edit = editOf(flags);
+  if (edit !== undefined && flags.data === undefined && !(detach || enable || isWatch(dataDir))) refuseEditOfOtherWatch();
   if (edit !== undefined) await changeSettings(dataDir, edit, flags);
   const options = withoutSettings(flags);
   if (enable === true) return await enableUnit(dataDir, options);
   if (edit !== undefined && (await endsAfterEdit(dataDir, { ...flags, detach }))) return EXIT.ok;
   return detach === true ? await startDetached(dataDir, options) : await start(dataDir, options);
+}
+
+/** This user has no watch, so an edit would change nothing of the one that is meant. @throws OperationError */
+function refuseEditOfOtherWatch(): void {
+  if (isOnlyRootWatching())
+    throw invalidError(
+      'nothing was changed, because "reknit watch" runs here as root',
+      'use sudo, or add -d to start a watch of your own',
+    );
+  const fleet = nearbyFleetFolder();
+  if (fleet !== undefined)
+    throw invalidError(
+      'nothing was changed, because this machine has no watch',
+      `for the fleet, edit ${join(fleet, 'reknit.yaml')} and run  reknit apply --fleet ; or add -d to watch this machine`,
+    );
 }
 
 async function startDetached(dataDir: string, options: StartOptions): Promise<number> {
@@ -119,7 +137,7 @@ async function start(dataDir: string, options: StartOptions): Promise<number> {
   if (!isClaimed) throw watchingAlready(dataDir);
   const terminal = terminalFor({ json });
   if (look !== undefined && json) jsonLine<'watch'>({ format: 1, kind: 'look', ...look });
-  if (look !== undefined) for (const line of [...lookLines(terminal.paint, look, Date.now()), '']) terminal.line(line);
+  if (look !== undefined) for (const line of [...lookLines(terminal.paint, look, Date.now(), 'start'), '']) terminal.line(line);
   const settings = settingsOfWatch(readAgentConfig(dataDir));
   const repairs = settings.components?.some(({ policy }) => policy.mode !== 'observe') === true;
   const pages = settings.pages.some((each) => !isHeartbeat(each)) ? 'pages what fails' : 'pages nobody without --page';
@@ -155,7 +173,7 @@ async function lookOnce(dataDir: string, { json, handshakes }: WatchOptions): Pr
   const look = await lookIn(dataDir, quietRuntime(), handshakes);
   if (json === true) jsonDocument<'watch'>({ format: 1, kind: 'look', ...look });
   const terminal = terminalFor({ json });
-  for (const line of lookLines(terminal.paint, look, Date.now())) terminal.line(line);
+  for (const line of lookLines(terminal.paint, look, Date.now(), 'once')) terminal.line(line);
   return look.isWell ? EXIT.ok : EXIT.failed;
 }
 
@@ -168,7 +186,8 @@ async function printDeclaration(dataDir: string): Promise<number> {
 
 async function enableUnit(dataDir: string, { data, dashboardPort, metricsPort }: StartOptions): Promise<number> {
   const terminal = createTerminal();
-  for (const line of [...lookLines(terminal.paint, await lookIn(dataDir, quietRuntime()), Date.now()), '']) terminal.line(line);
+  for (const line of [...lookLines(terminal.paint, await lookIn(dataDir, quietRuntime()), Date.now(), 'start'), ''])
+    terminal.line(line);
   const outcome = await enableWatchUnit(dataDir, { dashboardPort, metricsPort });
   const done = { new: 'wrote and enabled', changed: 'replaced and restarted', unchanged: 'kept' }[outcome];
   succeed(terminal, `${done} ${WATCH_UNIT_PATH}: the watch runs, and starts at every boot`);
@@ -182,12 +201,13 @@ async function enableUnit(dataDir: string, { data, dashboardPort, metricsPort }:
   return EXIT.ok;
 }
 
-async function disableUnit(dataDir: string): Promise<number> {
+async function disableUnit(dataDir: string, ofFile: string | undefined): Promise<number> {
   requireUnitAccess('--disable');
   const terminal = createTerminal();
   const config = isWatch(dataDir) ? readAgentConfig(dataDir) : undefined;
   const wasRunning = config !== undefined && (await isAgentRunning(dataDir));
   if (await removeWatchUnit()) succeed(terminal, `stopped and removed ${WATCH_UNIT_PATH}`);
+  else if (ofFile !== undefined && !wasRunning) throw watchedByFile(ofFile);
   else terminal.line('  The watch has no unit.');
   if (config === undefined) return EXIT.ok;
   await SupervisedCluster.shutDown(deploymentIn(dataDir), `reknit watch --disable (${userName()})`, () => undefined);

@@ -8,6 +8,9 @@ import { labelledLines, type Row, rowsOfAccount } from './causes.js';
 import { pad } from './table.js';
 import type { Paint } from './terminal.js';
 
+/** The look is all that the command does, or the start of a watch follows it. */
+type Occasion = 'once' | 'start';
+
 const UNITS = [
   [48 * 3600, 24 * 3600, 'days'],
   [2 * 3600, 3600, 'h'],
@@ -57,14 +60,16 @@ function machineLines(paint: Paint, { machine }: Look): readonly string[] {
   });
 }
 
-function summaryOf(look: Look): string {
+function summaryOf(look: Look, occasion: Occasion): string {
   const warnings = look.machine.filter(({ state }) => state !== 'ok').length;
-  if (warnings === 0) return summaryOfServices(look);
+  if (warnings === 0) return summaryOfServices(look, occasion);
   const count = `The machine has ${plural(warnings, 'warning')}.`;
-  return look.services.some(isBroken) ? `${summaryOfServices(look)} ${count}` : `${count} No service was seen to fail.`;
+  return look.services.some(isBroken) || look.stopped.length > 0
+    ? `${summaryOfServices(look, occasion)} ${count}`
+    : `${count} No service was seen to fail.`;
 }
 
-function summaryOfServices({ services, lacks }: Look): string {
+function summaryOfServices({ services, stopped, lacks }: Look, occasion: Occasion): string {
   const unknown = services.filter(({ state }) => state === 'unknown').length;
   const broken = services.filter(isBroken).length - unknown;
   const unprobed = services.filter(({ state }) => state === 'running').length;
@@ -72,14 +77,18 @@ function summaryOfServices({ services, lacks }: Look): string {
   const all = plural(services.length, 'service');
   const sentences = [
     ...(broken > 0 ? [`${broken} of ${all} ${broken === 1 ? 'is' : 'are'} broken.`] : []),
+    ...(stopped.length > 0 ? [`${stopped.length} of ${all} ${stopped.length === 1 ? 'is' : 'are'} stopped.`] : []),
     ...(unknown > 0 ? [`The state of ${unknown} of ${all} is unknown.`] : []),
   ];
   if (sentences.length > 0) return sentences.join(' ');
-  const hint = unprobed === 0 ? '' : ' One look misses most hangs; to follow how they treat their clients, run  reknit watch -d';
+  const hint =
+    unprobed === 0 || occasion === 'start'
+      ? ''
+      : ' One look misses most hangs; to follow how they treat their clients, run  reknit watch -d';
   return `No failure was found in ${all}${lacks.length > 0 ? ', as far as they could be seen' : ''}.${hint}`;
 }
 
-export function lookLines(paint: Paint, look: Look, now: number): readonly string[] {
+export function lookLines(paint: Paint, look: Look, now: number, occasion: Occasion): readonly string[] {
   const { services, lacks, ignore } = look;
   const ownerOf = ({ kind, name, component }: LookedService): string => (name === component ? kind : `${kind} ${name}`);
   const nameWidth = Math.max(...services.map(({ component }) => component.length));
@@ -94,6 +103,6 @@ export function lookLines(paint: Paint, look: Look, now: number): readonly strin
     ...machineLines(paint, look),
     ...lacks.map(({ text, isFault }) => `  ${isFault ? paint.red('warning') : paint.yellow('note')}  ${text}`),
     ...(ignore === undefined ? [] : [`  ${paint.yellow('ignored')}  ${ignore.join(', ')}`]),
-    `  ${summaryOf(look)}`,
+    `  ${summaryOf(look, occasion)}`,
   ];
 }

@@ -110,7 +110,8 @@ export const MACHINE_OUTPUTS = {
     'What was found at one moment. Without --once it is the first line, and those of `up` follow.',
     {
       kind: v.literal('look'),
-      isWell: flag('no service is failing, down or unknown, each owner that runs answers, and `machine` is ok'),
+      isWell: flag('no service is failing, down, unknown or in `stopped`, each owner that runs answers, and `machine` is ok'),
+      stopped: texts('The components that are stopped on request, although they are enabled or a watch has seen them.'),
       machine: rows(
         { id, kind, name, state, reason, code, values, evidenceAt, since, next, components, endsAt },
         'the conditions of the served certificates, the disks in trouble, and the kills for memory',

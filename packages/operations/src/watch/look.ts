@@ -29,9 +29,11 @@ export interface LookedService extends FoundService {
 }
 
 export interface Look {
-  /** True if no service is failing, down or unknown, each owner that should answer does, and `machine` is ok. */
+  /** True if no service is failing, down, unknown or left stopped, each owner that should answer does, and `machine` is ok. */
   readonly isWell: boolean;
   readonly services: readonly LookedService[];
+  /** The components that are stopped on request, although they are enabled or a watch has seen them. */
+  readonly stopped: readonly string[];
   /** The served certificates, the disks in trouble, and the kills for memory. */
   readonly machine: readonly HealthCondition[];
   readonly lacks: readonly Lack[];
@@ -134,12 +136,17 @@ export async function lookAtMachine(
     suspects.map(({ service }) => componentFor(template, service)),
     { runtime, owners, symptoms, failures },
   );
+  const stopped: string[] = [];
   const judged = discovery.services.map((service, index): LookedService => {
     const state = states[index]!;
     if (state instanceof Error) return { ...service, state: 'unknown', reason: state.message };
     const finding = findings.find(({ component }) => component === service.component);
     const { evidence: clients, waiting, failedRequests } = looks.get(service.component) ?? {};
-    const verdict = wordsFor({ ...factsOfLook(service.component, state, finding, symptoms.get(service.component)), clients });
+    const facts = { ...factsOfLook(service.component, state, finding, symptoms.get(service.component)), clients };
+    const verdict = wordsFor(facts);
+    // Nothing tells whether a container that has exited long ago is still wanted.
+    const isWanted = service.kind === 'unit' || known.some(({ component }) => component === service.component);
+    if (isWanted && judgeSubject(facts).health.state === 'stopped') stopped.push(service.component);
     const details = {
       rootCause: finding?.examination?.rootCause,
       facts: finding?.examination?.facts,
@@ -158,6 +165,9 @@ export async function lookAtMachine(
   const services = judged.map((service) => withExpiry(service, report));
   const machine = conditionsOfMachine(report, Date.now());
   const isWell =
-    !services.some(isBroken) && !lacks.some(({ isFault }) => isFault) && machine.every(({ state }) => state === 'ok');
-  return { isWell, services, machine, lacks, ignore };
+    !services.some(isBroken) &&
+    stopped.length === 0 &&
+    !lacks.some(({ isFault }) => isFault) &&
+    machine.every(({ state }) => state === 'ok');
+  return { isWell, services, stopped, machine, lacks, ignore };
 }

@@ -23,6 +23,7 @@ import { withRecordedNames } from '../databases/instance-names.js';
 import { type Deployment, deploymentIn, directoryRunning, namedDirectory, nearestDirectory } from '../deployment/deployment.js';
 import { clusterIn } from '../deployment/find-cluster.js';
 import { refuseDuringTakeover } from '../deployment/growth-record.js';
+import { refuseBesideWatch } from '../deployment/running-watch.js';
 import { refuseDisturbingCopy } from '../layout/copied-directory.js';
 import { componentsOn, type FleetHost, hostIn, type NamedFile } from '../layout/fleet-host.js';
 import { hasCluster, withStore } from '../layout/layout.js';
@@ -69,7 +70,9 @@ export async function readDeployedFile(
   // An empty file reads as a cluster with default settings. More likely it was cut short, and it would remove every component.
   if (read.components.length === 0 && Object.keys(read.cluster ?? {}).length === 0 && (read.backup ?? read.watch) === undefined)
     throw new OperationError(`${file} declares nothing`, 'to stop everything, use  reknit down', 'invalid');
-  const deployment = deploymentIn(namedDirectory(data) ?? directoryRunning(file, read.data));
+  const directory = namedDirectory(data) ?? directoryRunning(file, read.data);
+  if (namedDirectory(data) === undefined) refuseBesideWatch(file, directory);
+  const deployment = deploymentIn(directory);
   const added = layoutToAdd(read, deployment);
   // Nodes that are still to be added have no settings to compare.
   const { cluster: _, ...withoutCluster } = read;

@@ -3,7 +3,9 @@
 import { dirname, join } from 'node:path';
 import { discovers } from '@reknit/config';
 import { orElse } from '../../common/files.js';
+import { OperationError } from '../../common/operation-error.js';
 import { readAgentConfig } from '../layout/agent-config.js';
+import { readLayout } from '../layout/layout.js';
 import { agentStartedIn } from '../layout/left-running.js';
 import { hasLivingAgent, readStarts, statePath } from './last-up.js';
 
@@ -27,3 +29,14 @@ export const runningWatch = (): string | undefined =>
 
 /** Only root may read that directory, but anybody may see the agent's command line. */
 export const isOnlyRootWatching = (): boolean => process.geteuid?.() !== 0 && agentStartedIn(ROOT_WATCH_DIRECTORY) !== undefined;
+
+/** A file that was written by hand for the watch lacks its directory and its channels. @throws OperationError */
+export function refuseBesideWatch(file: string, dataDir: string): void {
+  const watch = readLayout(dataDir) === undefined ? runningWatch() : undefined;
+  if (watch === undefined) return;
+  throw new OperationError(
+    `nothing was started in ${dataDir}, and the watch runs in ${watch}`,
+    `to add to the watch, put your components into the file that  reknit watch --print  writes; or start ${file} beside it with  reknit up -f FILE`,
+    'unreachable',
+  );
+}
