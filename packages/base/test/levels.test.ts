@@ -21,7 +21,7 @@ it('a format of the floor may always be written, what is new from its level on, 
 });
 
 it('data of a level below the floor are written in the formats of 0.7.0', () => {
-  const written = Object.keys(FORMATS).map((name) => [name, formatAt(name as Format, 3)]);
   const released = { log: 2, state: 3, operation: 12, part: 20, configuration: 1, 'reknit/incidents/': 1, 'reknit/roles/': 2 };
-  expect(Object.fromEntries(written)).toMatchObject(released);
+  const written = Object.keys(released).map((name) => [name, formatAt(name as Format, 3)]);
+  expect(Object.fromEntries(written)).toEqual(released);
 });

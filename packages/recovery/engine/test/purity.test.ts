@@ -10,6 +10,8 @@ const PURE = [
   'repair/src/recover/why-not.ts',
   ...readdirSync(join(SOURCES, 'rollout/src'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !/^(goals\/|jobs\/|fleet\/(controller|follower|head)\.)/.test(name))
+    // These carry out what schedules/machine.ts and the machine of rollouts decide.
+    .filter((name) => !/^(restarts\/restarts|schedules\/(ledger|own-run|ports|scheduled-job|scheduler))\./.test(name))
     .filter((name) => !['components.ts', 'executor.ts', 'exits.ts', 'index.ts'].includes(name))
     .map((name) => `rollout/src/${name}`),
 ];
