@@ -92,3 +92,22 @@ test('a fleet that may still have agents of 0.7.0 refuses a schedule, whichever 
   };
   await world.time.during(scenario()).finally(() => world.time.during(world.close()));
 });
+
+test('the incident of a job ends when the job is removed', () =>
+  inFleet(release('v1', undefined, { schedule: { cron: '*/10 * * * * *', catchUp: '0s' } }), async (fleet) => {
+    const { world } = fleet;
+    const open = async (): Promise<readonly string[]> => {
+      const subjects: string[] = [];
+      for (const host of HOSTS) {
+        const { open: incidents } = await world.runOn(host, () => askAgent(undefined, undefined, (agent) => agent.status()));
+        subjects.push(...incidents.map(({ subject }) => subject));
+      }
+      return subjects;
+    };
+    await world.runOn('a', () => askAgent(undefined, JOB, (agent) => agent.pause(600_000, { subject: `${JOB}-0`, by: 'ada' })));
+    await world.wait(60_000);
+    expect(await open()).toContain(`schedule/${JOB}`);
+    await fleet.apply(web('v1'));
+    await world.wait(30_000);
+    expect(await open()).toEqual([]);
+  }));
