@@ -48,6 +48,7 @@ describe.each([
         await fleet.apply(web('v1', { ...PASSIVE, env: { VERSION: 'v1', TOKEN: 'second-secret' } }));
         const shown = await back(fleet, DRY);
         expect(shown.plan).toMatchObject({
+          returnsTo: 1,
           settings: [{ component: 'web', field: 'recover.mode', from: 'passive', to: 'active' }],
           warnings: [{ code: 'change.repairs-unasked', values: { name: 'web', mode: 'passive' } }],
         });

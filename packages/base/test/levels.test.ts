@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nextFormats } from '../../../tests/support/next-formats.js';
-import { FLOOR_LEVEL, FORMATS, type Format, formatAt, mayWrite, newestFormat, newestLevel } from '../src/index.js';
+import { FLOOR_LEVEL, type Format, formatAt, mayWrite, newestFormat, newestLevel } from '../src/index.js';
 
 const next = nextFormats('log');
 const OLD = newestFormat('log');

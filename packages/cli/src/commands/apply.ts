@@ -155,6 +155,8 @@ function printingOptions(flags: ChangeFlags): ChangeOptions {
         return;
       }
       cancelCommand = cancelCommandFor(plan.dataDir, flags);
+      const { returnsTo } = plan.plan ?? {};
+      if (flags.dryRun === true && returnsTo !== undefined) terminal.line(`  This would return to revision ${returnsTo}:`);
       // A rollout shows each step as it begins.
       showChanges(terminal, { ...plan, ...plan.plan, steps: flags.dryRun === true ? plan.plan?.steps : [] });
       for (const warning of warnings) note(terminal, warning);

@@ -21,6 +21,9 @@ const LAST_RUNS: Readonly<Record<NonNullable<Figures['last']>['outcome'], Text>>
   missed: 'Last run: missed, {time}',
 };
 
+/** The expression may be in another zone than the browser. */
+const ownZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 export function Schedules(): JSX.Element | null {
   const jobs = useFleet().overview.conditions.filter(({ schedule }) => schedule !== undefined);
   if (jobs.length === 0) return null;
@@ -45,7 +48,7 @@ function Job({ condition }: { condition: HealthCondition }): JSX.Element {
         <p class="muted">
           {last === null ? t('No run yet') : t(LAST_RUNS[last.outcome], { host: last.host, time: ago(last.endedAt) })}
         </p>
-        {nextAt !== null && <p class="muted">{t('Next run: {time}', { time: dateAndClock(nextAt) })}</p>}
+        {nextAt !== null && <p class="muted">{t('Next run: {time}', { time: `${dateAndClock(nextAt)} (${ownZone()})` })}</p>}
         {code !== 'schedule.idle' && <p>{capitalised(reasonOf(condition))}</p>}
       </div>
       <Badge look={CONDITIONS[state]} />

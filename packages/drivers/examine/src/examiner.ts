@@ -117,6 +117,11 @@ const isRelieved = ({ disks, earlier }: CauseFacts): boolean =>
       mount === earlier?.mount && state === 'writable' && !isNearLimit(bytes) && !isNearLimit(inodes),
   );
 
+function recordIfAsked(facts: CauseFacts, secrets: readonly KnownSecret[]): void {
+  const recording = process.env.REKNIT_RECORD_FACTS;
+  if (recording !== undefined) attempt(() => appendFileSync(recording, recordingOf(facts, secrets), { mode: 0o600 }));
+}
+
 const flagsOf = ({ hidesCrash, hasNewSettings, probe }: CauseFacts): Partial<Examination> => ({
   ...(hidesCrash && { hidesCrash }),
   ...(hasNewSettings && { hasNewSettings }),
@@ -258,8 +263,7 @@ export class Examiner {
       const collection = new FactCollection({ view, recorder, neighbours, disks: this.disks, stamp: this.#stamp }, request);
       const facts = await collection.collect();
       const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
-      const recording = process.env.REKNIT_RECORD_FACTS;
-      if (recording !== undefined) attempt(() => appendFileSync(recording, recordingOf(facts, known), { mode: 0o600 }));
+      recordIfAsked(facts, known);
       const redact = createRedactor(withoutLoopback(known));
       const outlook = outlookOf(withPresentableChanges(facts, redact));
       const base = baseFactsOf(facts).map((fact) => presentableFact(fact, redact));

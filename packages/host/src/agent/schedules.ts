@@ -13,7 +13,9 @@ export const schedulesDirectory = (dataDir: string): string => join(agentDirecto
 
 export const scheduledAmong = (components: readonly ProcessComponent[]): readonly DeclaredJob[] =>
   components.flatMap(({ name, schedule, policy: { hosts = [], dependsOn, whenCutOff } }) =>
-    schedule === undefined ? [] : { name, schedule, nextDue: dueTimesOf(schedule), hosts, dependsOn, mayOverlap: whenCutOff === 'run' },
+    schedule === undefined
+      ? []
+      : { name, schedule, nextDue: dueTimesOf(schedule), hosts, dependsOn, mayOverlap: whenCutOff === 'run' },
   );
 
 /** Returns why this fleet cannot take these components yet. An older agent would accept a schedule, and never run it. */

@@ -69,3 +69,8 @@ test.each([
   const warnings = checkSchedules(read(before).file.components, read(after).file.components);
   expect(warnings.map(({ code }) => code)).toEqual(codes);
 });
+
+test('the plan that removes a scheduled job says that its run is stopped', () => {
+  expect(checkSchedules(read('schedule: "@daily"').file.components, [])).toMatchObject([{ code: 'change.ends-runs' }]);
+  expect(checkSchedules(read('oneShot: true').file.components, [])).toEqual([]);
+});

@@ -14,6 +14,7 @@ export const CHANGES = {
     '{name} loses its  schedule: , so it starts now and runs as a service; to end its runs, remove the whole component',
   'change.service-becomes-job':
     '{name} gets a  schedule: , so it stops now and runs only at its due times; to restart it at those times, schedule a job with  command: reknit restart {name}',
+  'change.ends-runs': '{name} gets no more runs, and a run that is under way is stopped',
   'change.job-failed': '{name} starts although the job {job} has failed; see  reknit why {job}',
   'change.dependency-down': '{names} may fail, because {name} is down; see  reknit why {name}',
   'change.dependency-stopped': '{names} may fail, because {name} is stopped; start it with  reknit start {name}',

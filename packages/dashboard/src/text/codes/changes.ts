@@ -12,6 +12,7 @@ export const CHANGES = {
   'change.job-becomes-service': '{name} 将失去  schedule: ，因此会立即启动并作为服务运行；若要让它不再运行，请删除整个组件',
   'change.service-becomes-job':
     '{name} 将获得  schedule: ，因此会立即停止，此后只在预定时间运行；若要定时重启它，请另设一个定时任务，写上  command: reknit restart {name}',
+  'change.ends-runs': '{name} 不会再运行，正在进行的运行将被停止',
   'change.job-failed': '任务 {job} 已失败，但 {name} 仍会启动；参见  reknit why {job}',
   'change.dependency-down': '{names} 可能失败，因为 {name} 不可用；参见  reknit why {name}',
   'change.dependency-stopped': '{names} 可能失败，因为 {name} 已停止；请用  reknit start {name}  启动它',

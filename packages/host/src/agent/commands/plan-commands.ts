@@ -11,6 +11,7 @@ const SAID = { text: text(), ...CODED };
 
 export const PLAN = objectOf<ChangePlan>()({
   revision: integer(),
+  returnsTo: v.optional(integer('the revision that a rollback returns to')),
   changes: list(CHANGE),
   settings: list(
     v.object({

@@ -130,12 +130,14 @@ const checkModes = ({ target, settings }: Facts): readonly Said[] =>
 /** Whoever drops a schedule may mean to end the runs, and whoever adds one may mean to restart the service at those times. */
 export function checkSchedules(present: Components, wanted: Components): readonly Said[] {
   const isService = ({ schedule, policy }: ProcessComponent): boolean => schedule === undefined && policy.oneShot !== true;
-  return wanted.flatMap((next) => {
+  const removed = present.filter(({ name, schedule }) => schedule !== undefined && wanted.every((each) => each.name !== name));
+  const ofKept = wanted.flatMap((next) => {
     const { name } = next;
     const old = present.find((each) => each.name === name);
     if (old?.schedule !== undefined && isService(next)) return say('change.job-becomes-service', { name });
     return old !== undefined && isService(old) && next.schedule !== undefined ? say('change.service-becomes-job', { name }) : [];
   });
+  return [...ofKept, ...removed.map(({ name }) => say('change.ends-runs', { name }))];
 }
 
 const isNamed = (component: ProcessComponent, names: readonly string[]): boolean =>

@@ -56,6 +56,8 @@ export interface PlannedRelease {
 export interface ChangePlan extends Pick<FleetAnswer, 'revision' | 'hosts' | 'behind'> {
   /** It is absent unless the change has begun. */
   readonly rollout?: Rollout | undefined;
+  /** The revision that a rollback returns to. */
+  readonly returnsTo?: number | undefined;
   readonly changes: readonly Change[];
   readonly settings: readonly ChangedSetting[];
   /** The releases of the components that change. */

@@ -98,5 +98,6 @@ function describePlan(
   ];
   const fingerprint = hash('sha256', JSON.stringify([basis, changes, settings, releases, steps])).slice(0, 16);
   const refusals = findings.filter(isRefusal);
-  return { revision, changes, settings, releases, steps, warnings, refusals, hosts, behind, fingerprint };
+  const returnsTo = target.earlier;
+  return { revision, returnsTo, changes, settings, releases, steps, warnings, refusals, hosts, behind, fingerprint };
 }

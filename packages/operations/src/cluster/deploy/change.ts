@@ -36,7 +36,7 @@ export interface Prepared {
 export interface PlannedChange extends Prepared, Pick<ChangePlan, 'revision' | 'changes'>, Partial<Pick<ChangePlan, 'releases'>> {
   readonly dataDir: string;
   /** A restart and a cancellation have none, and neither has the answer of a host that runs 0.7.0. */
-  readonly plan?: Pick<ChangePlan, 'settings' | 'steps' | 'warnings' | 'refusals' | 'fingerprint'>;
+  readonly plan?: Pick<ChangePlan, 'returnsTo' | 'settings' | 'steps' | 'warnings' | 'refusals' | 'fingerprint'>;
 }
 
 /** The rollout is absent if there was nothing to do, and after a dry run. */
@@ -60,7 +60,7 @@ export async function change(
   const prepared = await prepare?.();
   const begun = preview ?? (await ask('begin'));
   const { revision, changes, releases, settings, steps, warnings, refusals } = begun;
-  const plan = { settings, steps, warnings, refusals, fingerprint: begun.fingerprint };
+  const plan = { returnsTo: begun.returnsTo, settings, steps, warnings, refusals, fingerprint: begun.fingerprint };
   const details = { ...prepared, ...(releases.length > 0 && { releases }), plan };
   const lines = [...warningLines(warnings), ...refusals.map(({ text }) => `warning: without --dry-run this is refused: ${text}`)];
   options.onPlanned?.({ dataDir: hosts.dataDir, revision, changes, ...details }, lines);

@@ -5,8 +5,8 @@ import { invalidError, OperationError, unreachableError } from '../../common/ope
 import { askAgent } from '../agent/agent-request.js';
 import { type AgentAddress, agentAt, siteOf } from '../agent/site.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';
-import { addressOn, hostsIn, routeOf } from './fleet-commands.js';
 import { readAgentConfig } from '../layout/agent-config.js';
+import { addressOn, hostsIn, routeOf } from './fleet-commands.js';
 
 export type ListedRun = Run & { readonly host: string };
 

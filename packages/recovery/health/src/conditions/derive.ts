@@ -55,7 +55,13 @@ export function localEvidence(evidence: HealthEvidence): HealthEvidence {
       const schedules = report.schedules?.filter(({ isOwnRecord }) => isOwnRecord);
       return {
         ...host,
-        report: { ...report, subjects, replicas, schedules, backup: report.backup?.runsHere === true ? report.backup : undefined },
+        report: {
+          ...report,
+          subjects,
+          replicas,
+          schedules,
+          backup: report.backup?.runsHere === true ? report.backup : undefined,
+        },
       };
     });
   return { ...evidence, hosts };
