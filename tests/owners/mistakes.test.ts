@@ -146,13 +146,6 @@ it('tells a file without its directory that the watch runs', async () => {
   expect(await said('cd bare; reknit apply -f extra.yaml')).toContain('reknit watch --print');
 });
 
-it('calls a found service down once a file gives it a mistyped unit', async () => {
-  await machine.run(`cd bare; printf 'data: /var/lib/reknit-watch\\nwatch: true\\n' >plain.yaml
-    (cat plain.yaml; echo 'components: { nginx: { unit: ngnix } }') >typo.yaml; reknit apply -f typo.yaml || true`);
-  await vi.waitFor(async () => expect(await said('reknit status')).toMatch(/down +nginx: .*systemd knows no ngnix/), SOON);
-  await machine.run('reknit apply -f bare/plain.yaml');
-});
-
 it('pages the reason for a mistyped name, and says how to end a forgotten watch', async () => {
   const own = new Deployment(machine, '/root/own');
   await own.declare({ web: { unit: 'ngnix' } });

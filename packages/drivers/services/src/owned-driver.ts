@@ -72,14 +72,13 @@ export class OwnedDriver implements ExternalDriver {
 
   followDeclared(): void {
     const { bySubject } = this.#instances.registry;
-    const before = new Set(this.#services.keys());
     for (const [subject, { service }] of this.#services) {
       const managed = bySubject.get(subject);
       if (!isDeepStrictEqual(managed && serviceNameOf(managed.changes.component), service)) this.#unfollow(subject);
     }
     for (const [subject, { changes }] of bySubject) {
       const name = serviceNameOf(changes.component);
-      if (name !== undefined && !this.holds(subject)) this.#follow(subject, name, { isRenamed: before.has(subject) });
+      if (name !== undefined && !this.holds(subject)) this.#follow(subject, name);
     }
     for (const subject of this.#detected.keys()) this.#detect(subject);
     if (this.#services.size > 0) this.#timer ??= this.#lookLater();
@@ -215,7 +214,7 @@ export class OwnedDriver implements ExternalDriver {
     return service;
   }
 
-  #follow(subject: string, name: ServiceName, { isRenamed }: { readonly isRenamed: boolean }): void {
+  #follow(subject: string, name: ServiceName): void {
     const instances = this.#instances;
     const { logs, secrets, examiner } = instances;
     const { runtime, directory } = instances.options;
@@ -229,7 +228,6 @@ export class OwnedDriver implements ExternalDriver {
       runtime,
       owner,
       service: name,
-      isRenamed,
       logFile,
       stamp: this.#stamp,
       managed: () => instances.get(subject),

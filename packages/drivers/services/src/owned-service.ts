@@ -53,8 +53,6 @@ export interface OwnedServiceOptions {
   readonly listens: () => boolean;
   readonly secrets: ServiceSecrets;
   readonly dependants: Dependants;
-  /** Its subject has followed another service, whose past must not make a mistyped name look like a removed service. */
-  readonly isRenamed?: boolean;
 }
 
 export class OwnedService {
@@ -334,9 +332,7 @@ export class OwnedService {
     }
     if (instances.length > 1)
       return { state: 'missing', reason: say('owner.shell', { name, names: instances.join(', ') }), next };
-    const standing = standingOf(this.#followed, this.#state, this.#invocations);
-    const isMistyped = this.#options.isRenamed === true && standing.state === 'missing' && this.watched === undefined;
-    return isMistyped ? { ...standing, failure: standing.reason } : standing;
+    return standingOf(this.#followed, this.#state, this.#invocations);
   }
 
   #follow(): void {
