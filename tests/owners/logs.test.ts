@@ -31,7 +31,8 @@ const PAGES = {
   reporting: /TypeError.*logging-app\.mjs/,
   failing: /TypeError.*logging-app\.mjs/,
   calling: /127\.0\.0\.1:3004/,
-  locked: /127\.0\.0\.1:5432|postgresql/,
+  // The titles of its processes prove the lock, so the database leads the page of the worker that waits.
+  postgresql: /locked.*session \d+ of postgresql/s,
   crowded: /connection/,
 };
 
@@ -111,7 +112,7 @@ it('proves the outage in one look, by the past in the access log', async () => {
 
 it('ends each page when the successes are back, and has sent no other', async () => {
   await machine.run('rm /srv/fault');
-  await vi.waitFor(async () => expect(await statesOf()).toMatchObject(each(Object.keys(PAGES), /^ok/)), SOON);
+  await vi.waitFor(async () => expect(await statesOf()).toMatchObject(each([...Object.keys(PAGES), 'locked'], /^ok/)), SOON);
   const count = Object.keys(PAGES).length;
   await vi.waitFor(async () => expect(await pages('end')).toHaveLength(count), SOON);
   expect(await pages('problem')).toHaveLength(count);

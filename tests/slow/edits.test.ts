@@ -29,8 +29,12 @@ test('each field of the schema is drawn', () => {
     ...[OF_FILE, OUTWARD.file].flatMap(Object.entries).flatMap(([path, values]) => pathsIn(path, values)),
     ...pathsIn('components', [OF_PROGRAM, OF_DATABASE, OUTWARD.program, OUTWARD.database]),
   ].map((path) => path.replace('.placement.a', '.placement').replace(/\.(carts|migrate|team)\b/, ''));
-  // A simulated host has neither systemd nor Docker. tests/owners edits these two on a real one.
-  drawn.push('components.unit', 'components.container');
+  // A simulated host has neither systemd nor Docker. tests/owners edits these on a real one.
+  drawn.push('components.unit', 'components.container', 'components.mustRun', 'components.mustRun.pageAfter');
+  drawn.push(...['ignore', 'handshakes', 'discover'].map((name) => `watch.${name}`));
+  // It has no server that takes a login either. tests/e2e/database-logins.test.ts and tests/peers have real ones.
+  const ofLogins = 'postgres mysql mariadb redis user password.env password.file password.prefix role replicas database maxLag';
+  drawn.push(...ofLogins.split(' ').map((name) => `components.detect.${name}`));
   const isBelow = (path: string, parent: string) => `${path}.`.startsWith(`${parent}.`);
   expect(fieldsOfSchema().filter((field) => !drawn.some((path) => isBelow(path, field)))).toEqual([]);
 });
