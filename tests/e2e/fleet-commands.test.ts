@@ -112,8 +112,8 @@ test('apply --fleet deploys a new release behind a link, and a failure or a roll
   const documents = output.split(/^(?=\{)/m).map((text) => JSON.parse(text));
   for (const document of documents) requireShape('apply', document);
   expect(documents).toMatchObject([
-    { dataDir: site.path('a'), outcome: 'applied', revision: 3, steps: [{ subject: 'web-1' }] },
-    { dataDir: site.path('b'), outcome: 'applied', revision: 3, steps: [{ subject: 'web-2' }] },
+    { dataDir: site.path('a'), outcome: 'applied', revision: 2, steps: [{ subject: 'web-1' }] },
+    { dataDir: site.path('b'), outcome: 'applied', revision: 2, steps: [{ subject: 'web-2' }] },
   ]);
   expect([code, await releases()]).toEqual([0, ['r2', 'r2']]);
   release('r3');
@@ -145,8 +145,8 @@ test('the dashboard rolls all hosts back, or only its own', async () => {
     await page.reload();
     return await releases();
   };
-  expect(await rollBackTo(3)).toEqual(['r2', 'r2']);
-  expect(await rollBackTo(2, 'Only this host')).toEqual(['r2', 'r1']);
+  expect(await rollBackTo(2)).toEqual(['r2', 'r2']);
+  expect(await rollBackTo(1, 'Only this host')).toEqual(['r2', 'r1']);
 });
 
 test('a file that another host lacks is found before anything stops', async () => {
