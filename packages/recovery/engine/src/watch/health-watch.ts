@@ -124,7 +124,9 @@ export class HealthWatch {
     this.#changes.review(evidence, conditions);
     // A warning about the machine or a scheduled job may last for weeks, and its page is in no hurry.
     const isWell = conditions.every((each) => each.state === 'ok' || each.kind === 'schedule' || isOfMachine(each));
-    this.#rest.begin(now, isWell ? this.#marksOfCalm() : undefined);
+    // The pager takes a problem for ended if no review sees it for a few seconds, and would never find that it has lasted.
+    const hasNothingToPage = pages.alarms.length === 0 && conditions.every(({ state }) => state === 'ok');
+    this.#rest.begin(now, hasNothingToPage ? this.#marksOfCalm() : undefined);
     return isWell;
   }
 
