@@ -79,11 +79,13 @@ test('the runs of a job that hold the connections of a server are counted', asyn
   await expect.poll(() => bench.read(`agent/${SUBJECT}.log`), PATIENCE).toMatch(/^\d+$/m);
   const [port] = /^\d+$/m.exec(bench.read(`agent/${SUBJECT}.log`))!;
   bench.write('report.sh', `exec 3<>/dev/tcp/127.0.0.1/${port}; echo; read`);
+  // With a later onset, a survey could take these connections for usual.
+  const onset = Date.now();
   const runs = Array.from({ length: 6 }, () => spawn('bash', [bench.path('report.sh')]));
   onTestFinished(() => runs.forEach((run) => void run.kill()));
   await Promise.all(runs.map(({ stdout }) => once(stdout, 'data')));
   await expect
-    .poll(async () => (await examined(driver)).differences[0], PATIENCE)
+    .poll(async () => (await examined(driver, onset)).differences[0], PATIENCE)
     .toMatch(/^6 of its connections are held by 6 runs of bash report\.sh/);
 });
 
