@@ -145,12 +145,13 @@ async function describe(
   const isAllHere =
     instances.length > 0 && instances.every(({ view }) => (view.managed.component.policy.hosts ?? []).length === 0);
   const failure = running.length > 0 ? 'failing' : 'down';
+  const startedAt = Math.max(0, ...running.map(({ recorder }) => (recorder?.run.lastGood ? recorder.run.startedAt : 0)));
   const databases = await Promise.all(running.map((each) => askDatabase(each, stamp)));
   return {
     ...named,
     addresses,
     programs: programsOf(running[0]?.view.pids() ?? []),
-    ...(instances.some(({ view }) => shareNetwork(view, calls.from)) && { isFoundByName: true }),
+    ...(instances.some(({ view }) => shareNetwork(view, calls.from)) && { isFoundByName: true, startedAt }),
     state: serving.length > 0 ? 'up' : isAllHere || calls.failing.includes(named.name) ? failure : 'unknown',
     ...serving.sort((a, b) => a.probeMs - b.probeMs)[0],
     errors: databases.flatMap((each) => each?.errors ?? []),

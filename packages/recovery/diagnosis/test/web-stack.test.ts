@@ -138,6 +138,18 @@ describe('without any probe', () => {
     expect(await linksOf({ front, app, db: 'stopped' })).toEqual(['front', 'app', 'db']);
   });
 
+  test.each([
+    ['was started after the first of them', { startedAt: NOW - 5000 }, 'dependency-down'],
+    ['has been running for long', { startedAt: NOW - 300_000 }, 'dns-failure'],
+    ['was started well before the first of them', { startedAt: NOW - 60_000 }, 'dns-failure'],
+    ['has left the network', { startedAt: NOW - 5000, isFoundByName: false }, 'dns-failure'],
+  ])('the failed lookups of a container that %s are put down to the right cause', (_, container, name) => {
+    const facts = factsOf('app', ['db']);
+    const dependencies = [{ ...facts.dependencies[0]!, addresses: ['store'], isFoundByName: true, ...container }];
+    const errors = logged('Error: getaddrinfo EAI_AGAIN store');
+    expect(findRootCause({ ...facts, ...UNPROBED, dependencies, errors })).toMatchObject({ name, confidence: 'likely' });
+  });
+
   test('a name that no container has is still a failure of DNS', () => {
     const facts = factsOf('app', ['db']);
     const dependencies = [{ ...facts.dependencies[0]!, addresses: ['store'], state: 'down', isFoundByName: true } as const];

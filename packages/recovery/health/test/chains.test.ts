@@ -1,17 +1,17 @@
 // nginx → app → db as units without probes, whose clients show their failures. Each outage must be one page.
 import { say } from '@reknit/base/codes';
 import { blamesOn, deriveConditions } from '@reknit/health';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { covers, duePages, followEpisodes } from '../src/pages/paging.js';
 
 const CALLS = { nginx: ['app'], app: ['db'], db: undefined };
 
-function conditionsOf(reports: Partial<Record<keyof typeof CALLS, object>>) {
+function conditionsOf(reports: Partial<Record<keyof typeof CALLS, object>>, now = 0) {
   const subjects = Object.entries(CALLS).map(([component, calls]) => ({
     ...{ subject: `${component}-1`, component, calls, activity: 'serving', isOwned: true, isUnprobed: true },
     ...reports[component],
   }));
-  return deriveConditions({ now: 1e6, hosts: [{ name: 'a', ageMs: 0, report: { subjects, canPage: true, alarms: [] } }] });
+  return deriveConditions({ now: 1e6 + now, hosts: [{ name: 'a', ageMs: 0, report: { subjects, canPage: true, alarms: [] } }] });
 }
 
 function pagesOf(conditions) {
@@ -82,15 +82,49 @@ test('a link without a probe that only passes a failure on is no suspect', () =>
   expect(blamesOn(conditions, conditions)).toEqual([]);
 });
 
-test.each([
-  [30_000, 0],
-  [60_000, 1],
-])('a caller that still fails its clients %i ms after its root is back gets %i pages', (afterMs, count) => {
-  const app = fails('fails-all');
-  const during = conditionsOf({ db: { activity: 'failing', forMs: 6000, problem: { text: 'it has crashed' } }, app });
-  const alarms = [{ conditions: ['component/db'], isOutage: true }];
-  let episodes = followEpisodes(new Map(), { now: 0, conditions: during, alarms }, []);
-  const conditions = conditionsOf({ app });
-  for (let now = 1000; now <= afterMs; now += 1000) episodes = followEpisodes(episodes, { now, conditions, alarms: [] }, []);
-  expect(duePages(episodes, { now: afterMs, conditions, alarms: [] })).toHaveLength(count);
+describe('after a database that went down at second 0 is back', () => {
+  const CRASHED = { activity: 'failing', problem: { text: 'it has crashed' } };
+  const NO_NAME = {
+    rootCause: {
+      ...{ name: 'dns-failure', summary: 'the DNS name db does not resolve', nextStep: '', evidence: [] },
+      ...{ confidence: 'likely', location: 'dependency', blamed: { kind: 'address', name: 'db' } },
+    },
+  };
+
+  /** The clients of the caller fail from second `from` on, which is known at `found`. Returns the second of its own page. */
+  function pagedAt({ back = 32, from = 1, found = 5, caller = 'app', cause = {}, db = CRASHED, lead = 'db' }) {
+    let episodes = new Map();
+    for (let second = 0; second < 600; second++) {
+      const now = 1000 * second;
+      const failing = (onset: number, more: object) => fails('fails-some', { forMs: now - 1000 * onset, ...more });
+      const reports = {
+        ...(second < back && lead === 'app' && { app: failing(0, tracedToDb('app')) }),
+        ...(second < back && { db: { ...db, forMs: now } }),
+        ...(second >= found && { [caller]: failing(from, cause) }),
+      };
+      const alarms = second < back + 5 && lead !== 'none' ? [{ conditions: [`component/${lead}`], isOutage: true }] : [];
+      const situation = { now, conditions: conditionsOf(reports, now), alarms };
+      episodes = followEpisodes(episodes, situation, []);
+      if (duePages(episodes, situation).some((page) => page.some(({ name }) => name === caller))) return second;
+    }
+    return undefined;
+  }
+
+  test.each([
+    ['was covered by its page', {}],
+    ['was covered for longer than any grace period', { back: 400 }],
+    ['is found failing only afterwards', { found: 35 }],
+    ['is found afterwards, and blames the name of the database', { found: 35, cause: NO_NAME }],
+    ['is found afterwards, and calls it through another', { found: 50, caller: 'nginx' }],
+    ['is found afterwards, and the stop was told by another caller', { found: 40, caller: 'nginx', db: STOPPED, lead: 'app' }],
+  ])('a caller that %s gets its own page only two minutes later', (_, given) =>
+    expect(pagedAt(given)).toBe((given.back ?? 32) + 119),
+  );
+
+  test.each([
+    ['began to fail later', { from: 55, found: 60 }],
+    ['has been failing for long before', { from: -100, found: 35 }],
+    ['was told by no page', { back: 5, found: 8, lead: 'none' }],
+    ['has a cause of its own while the database is down', { cause: NO_NAME }],
+  ])('a caller that %s is paged as soon as ever', (_, given) => expect(pagedAt(given)).toBe((given.found ?? 5) + 10));
 });

@@ -6,7 +6,7 @@ import { calleesOf } from './changes.js';
 import { causeChain, type HealthCondition } from './condition.js';
 
 /** The probes of a chain notice one failure within this time, even if each has to wait for its timeout. */
-const TOGETHER_MS: Millis = 30_000;
+export const TOGETHER_MS: Millis = 30_000;
 /** Without a probe, a caller fails only when its next client comes. */
 const NEXT_CLIENT_MS: Millis = 120_000;
 

@@ -2,9 +2,11 @@
 // for, and covers whatever they cause. Pure.
 import type { Millis } from '@reknit/base';
 import { means } from '@reknit/base/codes';
+import { calleesOf } from '../conditions/changes.js';
 import {
   type ConditionKind,
   causeChain,
+  conditionId,
   type HealthCondition,
   isOfMachine,
   type MachineKind,
@@ -12,7 +14,7 @@ import {
   reasonIn,
 } from '../conditions/condition.js';
 import type { Alarm } from '../conditions/evidence.js';
-import { failsWith } from '../conditions/joint-outages.js';
+import { failsWith, TOGETHER_MS } from '../conditions/joint-outages.js';
 import { brokenBy, graceOfMachine } from './machine-pages.js';
 
 /** Finding an outage takes up to 7 s, and its page is promised within 20 s. Most restarts are over sooner. */
@@ -48,7 +50,7 @@ const RELAPSE_MS_MAX: Millis = 60_000;
 /** When a cause is over, its effects get this time to end too. */
 export const AFTER_CAUSE_MS: Millis = 10_000;
 /** Only its next clients show that a caller has recovered, and it may first have to work off those that have waited. */
-const CALLER_RECOVERS_MS: Millis = 45_000;
+const CALLER_RECOVERS_MS: Millis = 120_000;
 /** A condition is over once it has stayed away this long, so that one that flaps is paged once. */
 export const SETTLED_MS: Millis = 5000;
 
@@ -57,6 +59,8 @@ interface Episode {
   readonly lastSeenAt: Millis;
   /** The last time at which a page covered it. */
   readonly coveredAt: Millis;
+  /** The time of a failure that a page has told, on the clock of the conditions. Its callers may be found failing only later. */
+  readonly told?: { readonly from: number; readonly to: number };
 }
 
 /** An outage is an episode of its own, beside that of the condition that has become one. */
@@ -73,6 +77,7 @@ const outageKey = ({ id, failsClients, refusesWrites }: HealthCondition): string
 const isLossInSeries = ({ kind, state, unsteady }: HealthCondition): boolean =>
   kind === 'host' && state === 'down' && unsteady !== undefined;
 const lastingKey = (condition: HealthCondition): string => (isLossInSeries(condition) ? `${condition.id} lost` : condition.id);
+const toldKey = (id: string): string => `${id} told`;
 export const episodeOf = (episodes: Episodes, condition: HealthCondition): Episode | undefined =>
   episodes.get(isUrgent(condition) ? outageKey(condition) : lastingKey(condition));
 export const isPageable = ({ state, expected }: HealthCondition): boolean => state !== 'ok' && expected !== true;
@@ -93,7 +98,9 @@ export interface Situation {
  * @param fresh the pages that were not open at the last look. They cover all that they name, even if their cause has just ended.
  */
 export function followEpisodes(before: Episodes, { now, conditions, alarms }: Situation, fresh: readonly Alarm[]): Episodes {
-  const after = new Map([...before].filter(([, { lastSeenAt }]) => now - lastSeenAt < SETTLED_MS));
+  const after = new Map(
+    [...before].filter(([, { lastSeenAt, told }]) => now - lastSeenAt < (told === undefined ? SETTLED_MS : CALLER_RECOVERS_MS)),
+  );
   for (const condition of conditions.filter(isPageable)) {
     const isNamed = fresh.some((alarm) => alarm.conditions.includes(condition.id) && (alarm.isOutage || !condition.outage));
     const isCovered = isNamed || alarms.some((alarm) => covers(alarm, condition, conditions));
@@ -101,8 +108,18 @@ export function followEpisodes(before: Episodes, { now, conditions, alarms }: Si
       const { since = now, coveredAt = Number.NEGATIVE_INFINITY } = after.get(key) ?? {};
       after.set(key, { since, lastSeenAt: now, coveredAt: isCovered ? now : coveredAt });
     }
+    // The root may be a stop on request, which only the page of a caller tells.
+    if (isCovered) for (const each of causeChain(condition, conditions)) noteTold(after, each, now);
   }
   return after;
+}
+
+function noteTold(episodes: Map<string, Episode>, { id, kind, since, evidenceAt: to }: HealthCondition, now: Millis): void {
+  if (kind !== 'component' || since === undefined || to === null) return;
+  // Its restart begins another state, but no other failure.
+  const earlier = episodes.get(toldKey(id));
+  const from = earlier?.told && now - earlier.lastSeenAt < SETTLED_MS ? Math.min(since, earlier.told.from) : since;
+  episodes.set(toldKey(id), { since: now, lastSeenAt: now, coveredAt: now, told: { from, to } });
 }
 
 /** An outage needs a page that says so. A component is covered through its present cause only, because it may have failed anew. */
@@ -159,10 +176,9 @@ export function duePages(episodes: Episodes, situation: Situation): readonly (re
     .filter((condition) => isPageable(condition) && !isLeftToOutage(condition, episodes, conditions))
     .filter((condition) => !alarms.some((alarm) => covers(alarm, condition, conditions)));
   const isDue = (condition: HealthCondition): boolean =>
-    hasLasted(episodes.get(lastingKey(condition)), graceOf(condition), now) ||
-    (isUrgent(condition) &&
-      hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now) &&
-      !mayBeRecovering(condition, episodes, now));
+    (hasLasted(episodes.get(lastingKey(condition)), graceOf(condition), now) ||
+      (isUrgent(condition) && hasLasted(episodes.get(outageKey(condition)), OUTAGE_GRACE_MS, now))) &&
+    !mayBeRecovering(condition, episodes, situation);
   const causes = new Set(
     open
       .filter((each) => (situation.isDue ?? isDue)(each) && !isLeftToOthers(each, episodes, situation))
@@ -209,11 +225,19 @@ function graceOf(condition: HealthCondition): Millis {
   return backup?.problem ? BACKUP_PROBLEM_GRACE_MS : GRACE_MS[kind];
 }
 
-const mayBeRecovering = (condition: HealthCondition, episodes: Episodes, now: Millis): boolean =>
-  condition.failsClients === true &&
-  condition.calls !== undefined &&
-  means(reasonIn(condition), 'instance.fails-clients') &&
-  now - (episodeOf(episodes, condition)?.coveredAt ?? Number.NEGATIVE_INFINITY) < CALLER_RECOVERS_MS;
+/** True for a caller whose failure belongs to a page of a short while ago: that covered it, or told of a callee that failed with it. */
+function mayBeRecovering(condition: HealthCondition, episodes: Episodes, { now, conditions }: Situation): boolean {
+  const { name, since, failsClients, calls, keepsCrashing } = condition;
+  if (!failsClients || calls === undefined || keepsCrashing || !means(reasonIn(condition), 'instance.fails-clients'))
+    return false;
+  if (now - (episodeOf(episodes, condition)?.coveredAt ?? Number.NEGATIVE_INFINITY) < CALLER_RECOVERS_MS) return true;
+  return calleesOf(name, conditions).some((callee) => {
+    const { told, lastSeenAt = now } = episodes.get(toldKey(conditionId('component', callee))) ?? {};
+    // While the callee's page is open, a caller that it does not cover has a cause of its own.
+    if (told === undefined || since === undefined || lastSeenAt === now) return false;
+    return since >= told.from - TOGETHER_MS && since <= told.to + AFTER_CAUSE_MS;
+  });
+}
 
 const hasLasted = (episode: Episode | undefined, graceMs: Millis, now: Millis): boolean =>
   episode !== undefined && now - episode.since >= graceMs && now - episode.coveredAt >= AFTER_CAUSE_MS;

@@ -223,6 +223,8 @@ export interface DependencyFacts {
   readonly programs?: readonly string[] | undefined;
   /** It is a container in a network of the subject, where Docker resolves its name. */
   readonly isFoundByName?: boolean | undefined;
+  /** When such a container was started again. It is 0 if this agent has seen no earlier run serve. */
+  readonly startedAt?: number | undefined;
   readonly state: 'up' | 'failing' | 'down' | 'unknown';
   /** The latency of the probe of its fastest instance. */
   readonly probeMs?: Millis | undefined;

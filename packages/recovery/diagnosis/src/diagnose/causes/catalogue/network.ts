@@ -24,11 +24,20 @@ import { movedNamesIn } from '../picture/differences.js';
 import { describeWait, isAwaited, stalledServer, TIMEOUT } from '../waiting.js';
 import { isBug } from './deployment.js';
 
-/** Docker forgets the name of a container while that is down. Python does not say which name has failed. */
+/** A resolver gives up after this time. A program that makes few lookups at once needs longer for those that have queued. */
+const LOOKUP_MS_MAX: Millis = 20_000;
+const LOOKUPS_DRAIN_MS: Millis = 120_000;
+
+/**
+ * Docker forgets the name of a container while that is down, and the lookups of that time may go on failing for a while after its
+ * start. Python does not say which name has failed.
+ */
 function goneContainerIn(error: LoggedError, facts: CauseFacts): DependencyFacts | undefined {
   if (!says(error, nameNotResolved.clue!)) return undefined;
   const name = hostNameIn(error);
-  const gone = othersOf(facts).filter(({ state, isFoundByName }) => state === 'down' && isFoundByName);
+  const isJustBack = ({ startedAt = 0 }: DependencyFacts): boolean =>
+    error.firstAt <= startedAt + LOOKUP_MS_MAX && facts.at - startedAt < LOOKUPS_DRAIN_MS && startedAt > (facts.startedAt ?? 0);
+  const gone = othersOf(facts).filter((each) => each.isFoundByName && (each.state === 'down' || isJustBack(each)));
   return name === undefined ? gone[0] : gone.find(({ addresses }) => addresses.includes(name));
 }
 
@@ -326,10 +335,9 @@ export const dependencyDown: CauseEntry = {
   clue: anyOf(OF_CALL, nameNotResolved.clue!, NO_SOCKET),
   fromError(error, facts) {
     const gone = goneContainerIn(error, facts) ?? goneSocketIn(error, facts);
+    const isNamed = hostNameIn(error) !== undefined || socketsIn(error).length > 0;
     if (gone !== undefined || !says(error, OF_CALL))
-      return (
-        gone && downCallee(componentCallee(gone), confirmedIf(hostNameIn(error) !== undefined || socketsIn(error).length > 0))
-      );
+      return gone && downCallee(componentCallee(gone), confirmedIf(isNamed && gone.state === 'down'));
     if (error.source === 'probe' && (error.headline === facts.probe?.detail || !says(error, UNREACHABLE))) return undefined;
     if (isMisdirected(error, facts)) return undefined;
     const socket = pathsOf(error, facts).find(({ path }) => /sock|\.s\.PGSQL/.test(path));
