@@ -1,12 +1,12 @@
 // The addresses by which the instances of a fleet find each other.
 import { createHash } from 'node:crypto';
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { attempt } from '@reknit/base';
-import { canonicalAddress, hostOf, onMachine, portOf } from '@reknit/diagnosis/causes';
-import { machineBoot, REMOTE, readLink, readText, within } from '@reknit/linux';
+import { hostOf, onMachine, portOf } from '@reknit/diagnosis/causes';
+import { machineBoot, readLink, readText } from '@reknit/linux';
 import type { Descriptor, TcpSocket } from './descriptors.js';
+import { addressAt, hostsNamed, type NameSource } from './host-names.js';
 
 /** Each address of a listener travels in every report of its host. */
 const INTERFACES_MAX = 4;
@@ -52,15 +52,11 @@ export function unixListenersOf(descriptors: readonly Descriptor[]): readonly st
 }
 
 /** @param declared must not come from a log */
-export async function resolveNames(declared: readonly string[]): Promise<Readonly<Record<string, string>>> {
+export async function resolveNames(declared: readonly string[], source: NameSource): Promise<Readonly<Record<string, string>>> {
   const named = declared.filter((address) => !address.startsWith('/') && !isIP(hostOf(address))).slice(0, LOOKUPS_MAX);
   const pairs = named.map(async (address) => {
-    const found = await within(
-      LOOKUP_MS,
-      REMOTE.run(hostOf(address), () => lookup(hostOf(address))),
-    );
-    if (found === undefined) return [];
-    return [[address, canonicalAddress(`${found.family === 6 ? `[${found.address}]` : found.address}:${portOf(address)}`)]];
+    const [host] = (await hostsNamed(hostOf(address), source, LOOKUP_MS)) ?? [];
+    return host === undefined ? [] : [[address, addressAt(host, portOf(address))]];
   });
   return Object.fromEntries((await Promise.all(pairs)).flat());
 }

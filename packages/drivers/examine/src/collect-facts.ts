@@ -47,7 +47,7 @@ import { collectProcess, mayInspect, memoryKillsOf } from './process-facts.js';
 import { programsOf } from './program-kind.js';
 import { hasServed, NEW_ERRORS_MS, type Recorder, type Run, suspectSince, versionOf } from './recorder.js';
 import { compareSockets } from './socket-facts.js';
-import { type AskedProbe, mountsOf, type SubjectView } from './subject-view.js';
+import { type AskedProbe, mountsOf, nameSourceOf, type SubjectView } from './subject-view.js';
 import { awaitedServers, type WaitingScope, withProcesses } from './waiting-facts.js';
 
 const EXAMINATION_MS_MAX: Millis = 2700;
@@ -448,11 +448,13 @@ export class FactCollection {
       waits: isWaiting(this.#facts),
     };
     const mentioned = errors.filter((error) => says(error, /in ?use/i)).flatMap((error) => [...portsIn(error), ...own]);
+    const unknown = [...new Set([...declared, ...inSettings])].filter((at) => !(at in subjects) && fleetPorts.includes(portOf(at)));
     const known = {
       seen,
       declared,
       probed: components,
-      secure: recorder.isOnlyWatched ? undefined : secureAddressesOf(view, files),
+      secure: secureAddressesOf(view, files),
+      tables: recorder.isOnlyWatched ? { sockets, map } : undefined,
       isApart: network !== undefined,
       outgoing,
       usual: this.#usual()?.connections ?? [],
@@ -467,11 +469,9 @@ export class FactCollection {
         const countAt = (address: string): number => stuck.filter(({ remote }) => remote === address).length;
         this.#add({ clients, peers: peers.map((peer) => ({ ...peer, retransmitting: countAt(peer.address) })) });
       }),
-      resolveNames(
-        [...new Set([...declared, ...inSettings])].filter(
-          (address) => !(address in subjects) && fleetPorts.includes(portOf(address)),
-        ),
-      ).then((names) => this.#add({ traffic: { ...traffic, resolved: { ...names, ...resolved } } })),
+      resolveNames(unknown, nameSourceOf(view)).then((names) =>
+        this.#add({ traffic: { ...traffic, resolved: { ...names, ...resolved } } }),
+      ),
       this.#collectWaiting(
         {
           pids: this.#pids,

@@ -1,5 +1,5 @@
 // Collects facts on ports and peers. It contacts only an address that is declared for the program, or that the program was seen
-// connected to. The log merely chooses among those.
+// connected to. The log merely chooses among those. The peers of a service that is only watched are never contacted.
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Millis } from '@reknit/base';
@@ -18,7 +18,9 @@ import {
 import { askCertificate, askTcp, REMOTE, serverAt, within } from '@reknit/linux';
 import type { RootCause } from '@reknit/model';
 import { isWildcard } from './addresses.js';
+import type { ServiceMap } from './calls/service-map.js';
 import { descriptorsOf, otherProcess, searchDescriptors, type TcpSocket } from './descriptors.js';
+import { addressAt, hostsFileEntriesOf } from './host-names.js';
 import { readTcpCounter } from './socket-facts.js';
 
 const CONTACTS_MAX = 4;
@@ -27,13 +29,20 @@ const HTTPS_PORT = 443;
 /** The kernel repeats an unanswered SYN after a second, and counts it if that packet cannot leave the host. */
 const CONNECT_MS: Millis = 1150;
 
+interface Tables {
+  readonly sockets: readonly TcpSocket[];
+  readonly map: Pick<ServiceMap, 'isOwnAddress'>;
+}
+
 export interface KnownPeers {
   readonly seen: readonly string[];
   readonly declared: readonly string[];
   /** The addresses of components, whose own probes say more than a connection would. */
   readonly probed: readonly string[];
-  /** Those that are declared to speak TLS. It is absent for a service that is only watched, whose peers get no handshake. */
-  readonly secure: readonly string[] | undefined;
+  /** Those that are declared to speak TLS. */
+  readonly secure: readonly string[];
+  /** For a service that is only watched, the sockets of its network take the place of any lookup, connection or handshake. */
+  readonly tables?: Tables | undefined;
   /** It has a network of its own, in which names and the loopback mean something else than to the agent. */
   readonly isApart?: boolean;
   readonly outgoing: readonly TcpSocket[];
@@ -46,14 +55,14 @@ export interface KnownPeers {
 
 export function collectPeers(
   errors: readonly LoggedError[],
-  { seen, declared, probed, secure, isApart, outgoing, usual, clockOffsetMs = 0, earlier }: KnownPeers,
+  { seen, declared, probed, secure, tables, isApart, outgoing, usual, clockOffsetMs = 0, earlier }: KnownPeers,
 ): Promise<readonly PeerFacts[]> {
   const mentioned = [earlier?.blamed?.name, ...errors.flatMap((error) => [...addressesIn(error), hostNameIn(error)])];
   const isMentioned = (address: string): boolean => mentioned.includes(address) || mentioned.includes(hostOf(address));
   const hasExpired = earlier?.name === certificateExpired.name || errors.some((error) => says(error, certificateExpired.clue!));
-  const failsTls = secure !== undefined && errors.some((error) => error.source === 'log' && says(error, tlsFailure.clue!));
-  const speaksTls = (address: string): boolean => secure?.includes(address) === true || portOf(address) === HTTPS_PORT;
-  const wantsCertificate = (address: string): boolean => secure !== undefined && (hasExpired || (failsTls && speaksTls(address)));
+  const failsTls = tables === undefined && errors.some((error) => error.source === 'log' && says(error, tlsFailure.clue!));
+  const speaksTls = (address: string): boolean => secure.includes(address) || portOf(address) === HTTPS_PORT;
+  const wantsCertificate = (address: string): boolean => hasExpired || (failsTls && speaksTls(address));
   // A variable may hold an address that the program never calls.
   const lacksAddress = errors.some(
     (error) => says(error, /connect|certificate|time|resol|name or service/i) && addressesIn(error).length === 0,
@@ -74,12 +83,15 @@ export function collectPeers(
       };
       const isSuspect =
         isMentioned(address) || peer.connecting > 0 || (peer.connections === 0 && errors.length + peer.usualConnections > 0);
+      const isInDoubt = isSuspect && !probed.includes(address);
+      if (tables !== undefined)
+        return { ...peer, isUnasked: true, reach: isInDoubt ? reachIn(tables, address, { outgoing, isApart }) : undefined };
       const isSameHere = !isApart || (isIP(hostOf(address)) !== 0 && !address.startsWith('127.'));
-      const isAsked = isSameHere && at < CONTACTS_MAX && (wantsCertificate(address) || (isSuspect && !probed.includes(address)));
+      const isAsked = isSameHere && at < CONTACTS_MAX && (wantsCertificate(address) || isInDoubt);
       if (!isAsked) return peer;
       const { certificate, ...found } = await contact(address, wantsCertificate(address), Date.now() - clockOffsetMs);
       // An address that was only seen does not tell by which name the program calls it.
-      const isNamed = declared.includes(address) || secure?.includes(address);
+      const isNamed = declared.includes(address) || secure.includes(address);
       return {
         ...peer,
         ...found,
@@ -87,6 +99,27 @@ export function collectPeers(
       };
     }),
   );
+}
+
+/** The tables show that a call fails, but never that it would succeed, because a firewall may stand before a listener. */
+function reachIn(
+  { sockets, map }: Tables,
+  address: string,
+  { outgoing, isApart }: { readonly outgoing: readonly TcpSocket[]; readonly isApart: boolean | undefined },
+): PeerFacts['reach'] {
+  const [name, port] = [hostOf(address), portOf(address)];
+  const hosts = isIP(name) !== 0 ? [name] : isApart ? [] : hostsFileEntriesOf(name);
+  const addresses = hosts.map((host) => addressAt(host, port));
+  const calls = outgoing.filter(({ remote }) => addresses.includes(remote));
+  if (calls.some(({ state }) => state === 'established')) return undefined;
+  if (calls.some(({ state, retransmits }) => state === 'connecting' && retransmits > 0)) return 'silent';
+  // An empty table may be one that could not be read.
+  if (isApart || sockets.length === 0 || addresses.length === 0) return undefined;
+  const isServed = sockets.some(
+    ({ state, local, localPort }) =>
+      state === 'listening' && localPort === port && (isWildcard(local) || addresses.includes(local)),
+  );
+  return !isServed && addresses.every((each) => map.isOwnAddress(hostOf(each))) ? 'refused' : undefined;
 }
 
 async function contact(

@@ -28,7 +28,7 @@ import { Habits } from './habits.js';
 import { LogWatch } from './log-watch.js';
 import { errorsBetween, hostLoad, ProbeAnswers } from './measures.js';
 import { type SettingsLook, settingsLook } from './picture/settings-look.js';
-import { type AskedProbe, mountsOf, probesOf, type SubjectView } from './subject-view.js';
+import { type AskedProbe, isOnlyWatched, mountsOf, probesOf, type SubjectView } from './subject-view.js';
 import { WaitingWork } from './waiting-work.js';
 
 export const SAMPLE_EVERY_MS: Millis = 5000;
@@ -170,8 +170,7 @@ export class Recorder {
   }
 
   get isOnlyWatched(): boolean {
-    const { policy, detect } = this.run.component;
-    return policy.isOwned === true && detect.length === 0;
+    return isOnlyWatched(this.run.component);
   }
 
   get isYoung(): boolean {

@@ -1,9 +1,12 @@
 // What the process driver tells the examiner about one instance.
+
 import type { Instruments, ProbeRecord, ProbeSpec } from '@reknit/diagnosis';
 import type { CauseFacts, RecentChange } from '@reknit/diagnosis/causes';
+import type { ProcessComponent } from '@reknit/kinds';
 import type { Variable } from '@reknit/launch';
 import { type Mount, readMounts } from '@reknit/linux';
 import type { ExaminedInstance } from './examined-instance.js';
+import type { NameSource } from './host-names.js';
 
 /** The network of a container. */
 export interface OwnNetwork {
@@ -98,3 +101,9 @@ export function probesOf(
     });
   return owned?.healthCheck === undefined ? declared : [...declared, owned.healthCheck()];
 }
+
+/** The user has declared no detector for this unit or container, so nothing is sent to its peers or to a name server. */
+export const isOnlyWatched = ({ policy, detect }: ProcessComponent): boolean => policy.isOwned === true && detect.length === 0;
+
+export const nameSourceOf = ({ managed }: SubjectView): NameSource =>
+  isOnlyWatched(managed.component) ? 'hosts-file' : 'resolver';

@@ -160,6 +160,14 @@ describe('differences', () => {
     expect(facts.find(({ kind }) => kind === 'waiting')?.text).toContain('pay.test');
   });
 
+  test.each([
+    [[], [], []],
+    [[], ['10.0.0.2'], ['pay.test now leads to 10.0.0.2, by a new entry in /etc/hosts']],
+    [['10.0.0.1'], [], ['pay.test is no longer in /etc/hosts, where it led to 10.0.0.1']],
+  ])('a name whose entries in /etc/hosts were %j and are %j is told as %j', (usual, now, expected) =>
+    expect(told(between({ names: { 'pay.test': usual } }, { names: { 'pay.test': now } }))).toEqual(expected),
+  );
+
   test('a failure of TLS tells that the name leads to another machine', () => {
     const line = "Error [ERR_TLS_CERT_ALTNAME_INVALID]: Hostname/IP does not match certificate's altnames";
     const facts = between({ names: { 'pay.test': ['10.0.0.1'] } }, { names: { 'pay.test': ['10.0.0.2'] } }, line);

@@ -98,6 +98,8 @@ export const CAUSES = {
   'evidence.probe-time': 'the probe of {name} takes {duration}',
   'evidence.rare-line': '{line} ({count} times in {span}, seldom before)',
   'evidence.read-only': 'the mount {mount} has the flag ro',
+  'evidence.no-listener': 'nothing listens on {address}',
+  'evidence.unanswered': '{address} does not answer its attempts to connect',
   'evidence.refused': "{address} refuses Reknit's connection too",
   'evidence.retransmits': '{count} connections keep retransmitting',
   'evidence.ruled-out': 'ruled out: {causes}',

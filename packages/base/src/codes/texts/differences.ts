@@ -21,6 +21,8 @@ export const DIFFERENCES = {
   'differs.mount': 'nothing is mounted at {mounts} any more',
   'differs.name': '{name} now leads to {now} in place of {usual}',
   'differs.name.hosts-file': '{name} now leads to {now} in place of {usual}, by an entry in /etc/hosts',
+  'differs.name.listed': '{name} now leads to {now}, by a new entry in /etc/hosts',
+  'differs.name.unlisted': '{name} is no longer in /etc/hosts, where it led to {usual}',
   'differs.outside': 'it calls {peers}, whose answers Reknit cannot see',
   'differs.outside.named': 'its settings or its code name {peers}, whose answers Reknit cannot see',
   'differs.peer': 'it is now connected to {now} in place of {usual}',

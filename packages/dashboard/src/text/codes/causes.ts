@@ -374,6 +374,8 @@ export const CAUSES = {
   'evidence.probe-time': '{name} 的探针耗时 {duration}',
   'evidence.rare-line': '{line}（{span} 内 {count} 次，此前很少出现）',
   'evidence.read-only': '挂载点 {mount} 带有 ro 标志',
+  'evidence.no-listener': '没有进程在 {address} 上监听',
+  'evidence.unanswered': '{address} 没有应答它的连接请求',
   'evidence.refused': '{address} 也拒绝 Reknit 的连接',
   'evidence.retransmits': '{count} 个连接在持续重传',
   'evidence.ruled-out': '已排除：{causes}',

@@ -20,6 +20,8 @@ export const DIFFERENCES = {
   'differs.misdirected': '它调用 {asked}，但 {server} 监听的是 {listeners}',
   'differs.mount': '{mounts} 上不再有挂载',
   'differs.name': '{name} 现在指向 {now}，而不是 {usual}',
+  'differs.name.listed': '由于 /etc/hosts 中的新条目，{name} 现在指向 {now}',
+  'differs.name.unlisted': '/etc/hosts 中已没有 {name}，它原先指向 {usual}',
   'differs.name.hosts-file': '由于 /etc/hosts 中的条目，{name} 现在指向 {now}，而不是 {usual}',
   'differs.outside': '它调用 {peers}，Reknit 看不到其应答',
   'differs.outside.named': '它的配置或代码中写有 {peers}，Reknit 看不到其应答',

@@ -10,13 +10,14 @@ import {
   portOf,
   usualAmountOf,
 } from '@reknit/diagnosis/causes';
-import { readMounts, readText } from '@reknit/linux';
+import { readMounts } from '@reknit/linux';
 import { isFront } from '@reknit/proxy';
 import { listenerAt } from '../addresses.js';
 import { componentOf } from '../calls/service-map.js';
 import { readConnections, readUnixClients, readUnixSockets } from '../calls/socket-tables.js';
 import { type Descriptor, otherProcess, ownSockets, readSockets, searchDescriptors, type TcpSocket } from '../descriptors.js';
 import type { Habits } from '../habits.js';
+import { hostsFileEntriesOf } from '../host-names.js';
 import { jobsAmong } from './jobs.js';
 import { type CallScope, failedCallsIn, findMisdirections } from './misdirections.js';
 import { machineLook } from './process-look.js';
@@ -70,8 +71,7 @@ export async function collectPicture(
   add({});
   const addSettings = async (): Promise<void> => {
     const now = { ...first, ...(files && (await settingsLook(view, files))) };
-    const listed = new Set(readText('/etc/hosts').replace(/#.*/g, '').split(/\s+/));
-    add({ now, inHostsFile: Object.keys(now.names ?? {}).filter((name) => listed.has(name)) });
+    add({ now, inHostsFile: Object.keys(now.names ?? {}).filter((name) => hostsFileEntriesOf(name).length > 0) });
     add({ outside: await outsideServersOf(now, facts, scope) });
   };
   await Promise.all([

@@ -1,11 +1,10 @@
 // The part of a look that comes from a service's settings. It keeps checksums and addresses, and never a value.
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { createRedactor, type Millis } from '@reknit/base';
 import { addressesIn, hostOf, type Look, portOf } from '@reknit/diagnosis/causes';
-import { REMOTE, within } from '@reknit/linux';
 import { addressesInFiles, CONFIG_FILE, checksumOf, declaredAddresses, SCRIPT_FILE, settingsOf } from '../declared.js';
-import type { SubjectView } from '../subject-view.js';
+import { hostsNamed } from '../host-names.js';
+import { nameSourceOf, type SubjectView } from '../subject-view.js';
 
 const ADDRESSES_MAX = 16;
 const NAMES_MAX = 4;
@@ -63,12 +62,9 @@ export function secureAddressesOf(view: SubjectView, files: Files): readonly str
   return [...new Set(webAddressesIn(all, /\b((?:https|wss|rediss|amqps|ldaps):\/\/[\w.:@%-]{1,300})/g))];
 }
 
-async function lookUp(name: string): Promise<readonly (readonly [string, readonly string[]])[]> {
-  const found = await within(
-    LOOKUP_MS,
-    REMOTE.run(name, () => lookup(name, { all: true })),
-  );
-  return found === undefined ? [] : [[name, [...new Set(found.map(({ address }) => address))].slice(0, ANSWERS_MAX)]];
+async function lookUp(name: string, view: SubjectView): Promise<readonly (readonly [string, readonly string[]])[]> {
+  const found = await hostsNamed(name, nameSourceOf(view), LOOKUP_MS);
+  return found === undefined ? [] : [[name, [...new Set(found)].slice(0, ANSWERS_MAX)]];
 }
 
 export async function settingsLook(view: SubjectView, files: Files): Promise<SettingsLook> {
@@ -76,7 +72,7 @@ export async function settingsLook(view: SubjectView, files: Files): Promise<Set
   const hosts = addresses.filter((each) => !each.startsWith('/')).map(hostOf);
   // In a container a name may mean something else than here. A word without a dot is seldom a name.
   const names = view.owned?.network === undefined ? hosts.filter((host) => !isIP(host) && /\.[a-z]/i.test(host)) : [];
-  const found = await Promise.all([...new Set(names)].slice(0, NAMES_MAX).map(lookUp));
+  const found = await Promise.all([...new Set(names)].slice(0, NAMES_MAX).map((name) => lookUp(name, view)));
   const variables = Object.fromEntries(variablesOf(view));
   const declared = view.managed.variables && settingsOf({ ...view.managed, variables }, new Map());
   const { instance, component } = view.managed;

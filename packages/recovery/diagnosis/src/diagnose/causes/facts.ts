@@ -159,6 +159,8 @@ export interface PeerFacts {
   /** The local ports of some of its connections. */
   readonly ports?: readonly number[];
   readonly reach?: 'accepted' | 'refused' | 'silent' | 'unresolved' | undefined;
+  /** Nothing was sent to it. Its reach was read from the kernel's tables. */
+  readonly isUnasked?: boolean;
   /** This host failed to send packets while the peer was silent. */
   readonly isDroppedHere?: boolean;
   readonly certificate?: PeerCertificate | undefined;

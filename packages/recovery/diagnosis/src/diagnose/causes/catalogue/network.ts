@@ -140,7 +140,7 @@ export const tlsFailure: CauseEntry = {
     const problem = TLS_PROBLEMS.find(([clue]) => says(error, clue))?.[1];
     if (error.headline === facts.probe?.detail)
       return { summary: say('cause.tls-failure.own', { problem }), support: 'said', location: 'deployment' };
-    const moved = facts.picture === undefined ? [] : movedNamesIn(facts.picture);
+    const moved = facts.picture === undefined ? [] : movedNamesIn(facts.picture).filter(({ now }) => now.length > 0);
     const moveOf = ({ blamed }: Callee): (typeof moved)[number] | undefined =>
       moved.find(({ name }) => name === hostOf(blamed?.name ?? ''));
     const callee = calleeOf(error, facts, (each) => (moveOf(each) ?? flawOf(each, problem)) !== undefined);
@@ -234,12 +234,18 @@ const isUnreachable = ({ peer, dependency }: Pick<Callee, 'peer' | 'dependency'>
     ? peer?.reach === 'refused' || peer?.reach === 'silent'
     : isDown(dependency);
 
+function describeReach(peer: Callee['peer']): Message {
+  const { address, reach, isUnasked } = peer ?? {};
+  if (isUnasked) return say(reach === 'refused' ? 'evidence.no-listener' : 'evidence.unanswered', { address });
+  return say(reach === 'refused' ? 'evidence.refused' : 'evidence.silent', { address });
+}
+
 function downCallee(callee: Callee, support: Finding['support']): Finding {
   const { words, blamed, peer, dependency } = callee;
   const seen =
     dependency !== undefined && isDown(dependency)
       ? say(dependency.state === 'down' ? 'evidence.none-runs' : 'evidence.none-passes', { name: dependency.name })
-      : say(peer?.reach === 'refused' ? 'evidence.refused' : 'evidence.silent', { address: peer?.address });
+      : describeReach(peer);
   return {
     summary:
       dependency?.relation === 'declared'
@@ -331,7 +337,7 @@ export const dependencyDown: CauseEntry = {
   location: 'dependency',
   afterChange: 'abrupt',
   meaning: 'A service that the program calls is down or unreachable, or answers with errors.',
-  confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too',
+  confirmedBy: 'no instance of that component serves, or a known peer refuses Reknit too or has no listener',
   clue: anyOf(OF_CALL, nameNotResolved.clue!, NO_SOCKET),
   fromError(error, facts) {
     const gone = goneContainerIn(error, facts) ?? goneSocketIn(error, facts);

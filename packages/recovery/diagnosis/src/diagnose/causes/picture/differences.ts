@@ -30,6 +30,8 @@ const ORDER: readonly MessageCode[] = [
   'differs.address-taken',
   'differs.name',
   'differs.name.hosts-file',
+  'differs.name.listed',
+  'differs.name.unlisted',
   'differs.listeners',
   'differs.calls-itself',
   'differs.caller',
@@ -113,15 +115,18 @@ const listeners: Comparer = (picture, facts) => {
   return [weakIf(isRandom && keepsOthers, say('differs.listeners', { now: listed(added), usual: listed(gone) }))];
 };
 
+const leadApart = (one: readonly string[], other: readonly string[]): boolean =>
+  one.length + other.length > 0 && !one.some((each) => other.includes(each));
+
 /** Returns the declared names that lead to other addresses than they ever did. A name that rotates among many is left out. */
 export function movedNamesIn(
   picture: PictureFacts,
 ): readonly { name: string; now: readonly string[]; usual: readonly string[] }[] {
   return Object.entries(picture.now.names ?? {}).flatMap(([name, now]) => {
     const past = valuesOf(picture, ({ names = {} }) => (Object.hasOwn(names, name) ? names[name] : undefined));
-    const moves = past.filter((each, at) => at > 0 && !each.some((address) => past[at - 1]!.includes(address))).length;
+    const moves = past.filter((each, at) => at > 0 && leadApart(each, past[at - 1]!)).length;
     const usual = past.at(-1);
-    return usual === undefined || moves > 1 || now.some((each) => usual.includes(each)) ? [] : { name, now, usual };
+    return usual === undefined || moves > 1 || !leadApart(now, usual) ? [] : { name, now, usual };
   });
 }
 
@@ -131,6 +136,8 @@ const names: Comparer = (picture, facts) => {
   const orNone = (some: readonly string[]): readonly string[] | Message => (some.length > 0 ? listed(some) : say('term.none'));
   return [
     ...movedNamesIn(picture).map(({ name, now, usual }) => {
+      if (usual.length === 0) return say('differs.name.listed', { name, now: listed(now) });
+      if (now.length === 0) return say('differs.name.unlisted', { name, usual: listed(usual) });
       const code = picture.inHostsFile?.includes(name) ? 'differs.name.hosts-file' : 'differs.name';
       const isWeak = code === 'differs.name' && !hasNetworkError(facts) && !isMentioned(name, facts);
       return weakIf(isWeak, say(code, { name, now: listed(now), usual: listed(usual) }));

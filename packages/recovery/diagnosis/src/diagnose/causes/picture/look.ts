@@ -36,7 +36,7 @@ export interface Look {
   readonly cpuPercent?: number | undefined;
   /** Short checksums of its command, its variables as `$NAME`, and its settings files. */
   readonly settings?: Readonly<Record<string, string>> | undefined;
-  /** The addresses in those, and where the names among them lead. */
+  /** The addresses in those, and where the names among them lead. If only /etc/hosts was read, one without an entry has no address. */
   readonly addresses?: readonly string[] | undefined;
   readonly names?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly resolvers?: readonly string[] | undefined;
