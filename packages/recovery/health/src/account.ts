@@ -35,14 +35,30 @@ export function accountOf({ rootCause, tracedCause, facts }: Recorded, all: read
 export function accountAlong(lead: HealthCondition, all: readonly HealthCondition[]): Account {
   const chain = causeChain(lead, all);
   // A component that serves, and makes its callers fail, shows nothing itself.
-  const callers = lead.facts === undefined ? all.filter(({ causedBy }) => causedBy === lead.id) : [];
-  const root = [...callers, ...chain.slice(1)].findLast(({ facts }) => facts !== undefined);
-  const cause = chain.findLast(({ rootCause }) => rootCause !== undefined)?.rootCause;
+  const callers = all.filter(({ causedBy }) => causedBy === lead.id);
+  const own = chain.findLast(({ rootCause }) => rootCause !== undefined)?.rootCause;
+  const witness = own === undefined && lead.code === 'component.fails-callers' ? witnessAmong(callers, lead) : undefined;
+  const ends = [...(lead.facts === undefined ? callers : []), ...(witness ? [witness] : []), ...chain.slice(1)];
+  const root = ends.findLast(({ facts }) => facts !== undefined);
+  const cause = witness === undefined ? own : causeSeenBy(witness);
   const behind = root?.facts?.map((each): BaseFact => ({ ...each, isElsewhere: true }));
   return accountOf({
     rootCause: withChain(cause, lead, all),
     facts: withCallersChanges(joinFacts(lead.facts, behind), lead, all),
   });
+}
+
+/** Returns the caller that knows best what is wrong with this callee. */
+function witnessAmong(callers: readonly HealthCondition[], callee: HealthCondition): HealthCondition | undefined {
+  const blaming = callers.filter(({ rootCause }) => rootCause?.blamed?.name === callee.name);
+  return blaming.find(({ rootCause }) => rootCause?.confidence === 'confirmed') ?? blaming[0];
+}
+
+/** A finding speaks of its program as "it", so on the page of another it needs a name. That of a chain has one. */
+function causeSeenBy({ name, rootCause: cause }: HealthCondition): RootCause | undefined {
+  if (cause === undefined || cause.code === 'cause.chain') return cause;
+  const summary = say('cause.chain', { instance: name, cause: { text: cause.summary, ...codeAndValues(cause) } });
+  return { ...cause, ...explanationOf({ summary, nextStep: { text: cause.nextStep, ...cause.coded?.nextStep } }) };
 }
 
 /** The page about a condition replaces those about all that it breaks, so it tells what has changed there too. */

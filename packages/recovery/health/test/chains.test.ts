@@ -2,6 +2,8 @@
 import { say } from '@reknit/base/codes';
 import { blamesOn, deriveConditions } from '@reknit/health';
 import { describe, expect, test } from 'vitest';
+import { accountAlong } from '../src/account.js';
+import { wordPage } from '../src/pages/page-text.js';
 import { covers, duePages, followEpisodes } from '../src/pages/paging.js';
 
 const CALLS = { nginx: ['app'], app: ['db'], db: undefined };
@@ -80,6 +82,20 @@ test('a database that is back is not blamed for a caller whose next client has n
 test('a link without a probe that only passes a failure on is no suspect', () => {
   const conditions = conditionsOf({ db: STOPPED, nginx: fails('fails-all', tracedToDb('nginx', 'app')) });
   expect(blamesOn(conditions, conditions)).toEqual([]);
+});
+
+test('the page about a database that keeps its caller waiting for a lock begins with that lock', () => {
+  const { text, ...coded } = say('cause.database-lock.held', { database: 'db', session: 7 });
+  const rootCause = {
+    ...{ name: 'database-lock', summary: text, ...coded, nextStep: 'end session 7', evidence: [] },
+    ...{ confidence: 'confirmed', location: 'dependency', blamed: { kind: 'component', name: 'db' } },
+  };
+  const conditions = conditionsOf({ app: fails('fails-some', { rootCause }) });
+  expect(pagesOf(conditions)).toEqual([['app', 'db']]);
+  const lead = conditions.find(({ name }) => name === 'db')!;
+  const page = wordPage({ kind: 'problem', at: 1e6, subject: lead.id, lead, conditions, ...accountAlong(lead, conditions) });
+  expect(page).toMatch(/^db is degraded: app: queries wait for a lock in db, which session 7 holds \(confirmed\)\n/);
+  expect(page).toMatch(/^to fix +end session 7$/m);
 });
 
 describe('after a database that went down at second 0 is back', () => {

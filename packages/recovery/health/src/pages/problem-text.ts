@@ -10,7 +10,9 @@ export function sayProblem(lead: HealthCondition, effects: readonly HealthCondit
   const lost = [...new Set([...chain, ...effects])].filter(({ loss }) => loss !== undefined);
   const origin = chain.findLast(({ rootCause, loss }) => (rootCause ?? loss) !== undefined);
   const state = origin === undefined || origin === lead ? undefined : sayState(origin);
-  const cause = origin?.rootCause && sayRootCause(origin.rootCause);
+  const { rootCause } = accountAlong(lead, all);
+  const found = origin === undefined ? rootCause : origin.rootCause;
+  const cause = found && sayRootCause(found);
   const why = state && cause ? say('term.because', { state, cause }) : (state ?? cause);
   const own = { text: lead.reason, ...codeAndValues(lead) };
   const others = effects.filter((each) => each !== origin);
@@ -18,7 +20,7 @@ export function sayProblem(lead: HealthCondition, effects: readonly HealthCondit
     state: sayState(lead),
     reason: why === undefined ? own : joined([why, own]),
     effects: others.length === 0 ? '' : say('term.also', { states: others.map(sayState) }),
-    rest: `${describeChain(accountAlong(lead, all).rootCause)}${describeLosses(lost)}`,
+    rest: `${describeChain(rootCause)}${describeLosses(lost)}`,
   });
 }
 
