@@ -433,7 +433,7 @@ export class FactCollection {
     };
     this.#add({ traffic, settings: read && settingsOf(managed, files) });
     const pictured = { view, habits: recorder.habits, pids: this.#pids, processes: this.#processes, descriptors, sockets, map };
-    this.#picture = collectPicture(this.#facts, { ...pictured, files: read, fleetAddresses }, (picture) =>
+    this.#picture = collectPicture(this.#facts, { ...pictured, logs: recorder.logs, files: read, fleetAddresses }, (picture) =>
       this.#add({ picture }),
     ).catch((error: unknown) => void this.unavailable.push(`what differs from its healthy time: ${error}`));
     const probedOnes = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));
@@ -448,7 +448,9 @@ export class FactCollection {
       waits: isWaiting(this.#facts),
     };
     const mentioned = errors.filter((error) => says(error, /in ?use/i)).flatMap((error) => [...portsIn(error), ...own]);
-    const unknown = [...new Set([...declared, ...inSettings])].filter((at) => !(at in subjects) && fleetPorts.includes(portOf(at)));
+    const unknown = [...new Set([...declared, ...inSettings])].filter(
+      (at) => !(at in subjects) && fleetPorts.includes(portOf(at)),
+    );
     const known = {
       seen,
       declared,

@@ -168,6 +168,20 @@ describe('differences', () => {
     expect(told(between({ names: { 'pay.test': usual } }, { names: { 'pay.test': now } }))).toEqual(expected),
   );
 
+  test.each([
+    ['answers with errors', {}, [undefined]],
+    ['hangs', { probe: { outcome: 'silent', detail: '' } }, [true]],
+    ['has exited', { state: 'exited' }, []],
+    ['has a log that was not read', { isLogUnread: true }, []],
+  ] as const)('the regular line of a program that %s is missed only if that is news', (_, more, calm) => {
+    const times = { firstAt: NOW - 90_000, lastAt: NOW - 40_000, count: 11, reads: 11, pauseMsMax: 5000 };
+    const missedLine = { line: 'prices refreshed', ...times, isOfErrors: false };
+    const found = baseFactsOf({ ...factsWith({ missedLine }), ...more }).filter(({ kind }) => kind === 'difference');
+    expect(found.map(({ isCalm }) => isCalm)).toEqual(calm);
+    for (const each of found)
+      expect(each).toMatchObject({ text: 'a line that came every 5 s has not come for 40 s', quote: ['prices refreshed'] });
+  });
+
   test('a failure of TLS tells that the name leads to another machine', () => {
     const line = "Error [ERR_TLS_CERT_ALTNAME_INVALID]: Hostname/IP does not match certificate's altnames";
     const facts = between({ names: { 'pay.test': ['10.0.0.1'] } }, { names: { 'pay.test': ['10.0.0.2'] } }, line);

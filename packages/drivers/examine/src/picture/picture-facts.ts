@@ -18,6 +18,7 @@ import { readConnections, readUnixClients, readUnixSockets } from '../calls/sock
 import { type Descriptor, otherProcess, ownSockets, readSockets, searchDescriptors, type TcpSocket } from '../descriptors.js';
 import type { Habits } from '../habits.js';
 import { hostsFileEntriesOf } from '../host-names.js';
+import type { LogWatch } from '../log-watch.js';
 import { jobsAmong } from './jobs.js';
 import { type CallScope, failedCallsIn, findMisdirections } from './misdirections.js';
 import { machineLook } from './process-look.js';
@@ -31,6 +32,7 @@ const CALLERS_MAX = 3;
 
 export interface PictureScope extends Omit<CallScope, 'tables'> {
   readonly habits: Habits;
+  readonly logs: LogWatch;
   readonly sockets: readonly TcpSocket[];
   readonly processes: Omit<Look, 'at'>;
   readonly pids: readonly number[];
@@ -66,7 +68,12 @@ export async function collectPicture(
     ...machineLook(view, readMounts()),
     ...socketLook(view, descriptors, tables, map),
   };
-  let picture: PictureFacts = { healthy, now: first, selfCalls: selfCallsIn(scope) };
+  let picture: PictureFacts = {
+    healthy,
+    now: first,
+    selfCalls: selfCallsIn(scope),
+    missedLine: given.logs.rhythms.stalled(facts.at),
+  };
   const add = (more: Partial<PictureFacts>): void => onProgress((picture = { ...picture, ...more }));
   add({});
   const addSettings = async (): Promise<void> => {

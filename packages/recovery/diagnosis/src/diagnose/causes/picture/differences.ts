@@ -1,7 +1,7 @@
 // Says what differs between a failing service and its healthy time. It does not know the verdict, and blames nothing.
 import type { Millis } from '@reknit/base';
 import { type Message, type MessageCode, say } from '@reknit/base/codes';
-import { describeProcess, describeSpan, says } from '../cause-entry.js';
+import { describeProcess, describeSpan, isSilent, says } from '../cause-entry.js';
 import type { CauseFacts, ThreadWaits } from '../facts.js';
 import { hostOf, portOf } from '../log/mentions.js';
 import { type Job, type Look, type Misdirection, OTHER_CALLERS, type PictureFacts } from './look.js';
@@ -20,6 +20,7 @@ import {
 export interface Difference extends Message {
   /** A healthy service shows the like now and then, and no error points to it. */
   readonly isWeak?: boolean;
+  readonly quote?: readonly string[];
 }
 
 type Comparer = (picture: PictureFacts, facts: CauseFacts) => readonly (Difference | undefined | false)[];
@@ -59,6 +60,7 @@ const ORDER: readonly MessageCode[] = [
   'differs.threads',
   'differs.cpu',
   'differs.program.replaced',
+  'differs.output',
   'differs.calls.none',
   'differs.outside',
   'differs.outside.named',
@@ -292,6 +294,14 @@ const amounts: Comparer = (picture) => {
   ];
 };
 
+/** A program that hangs as a whole writes nothing, which is no news. */
+const output: Comparer = ({ missedLine }, facts) => {
+  if (missedLine === undefined || facts.state !== 'failing' || facts.isDatabase || facts.isLogUnread) return [];
+  const { line, firstAt, lastAt, count } = missedLine;
+  const times = { age: describeSpan(facts.at - lastAt), usual: describeSpan((lastAt - firstAt) / (count - 1)) };
+  return [{ ...weakIf(isSilent(facts), say('differs.output', times)), quote: [line] }];
+};
+
 /** What a program makes of an answer that it did not expect. Anybody may have sent it, so this only decides what is worth telling. */
 const OF_ANSWER =
   /json|pars(?:e|ing)|decod|unmarshal|unexpected (?:token|char|end)|invalid character|<(?:!doctype|html)|\bxml|cannot read propert|KeyError|NoneType|undefined (?:index|array key|method)|status|response|fetch|certificate|\btls\b|ssl/i;
@@ -320,6 +330,7 @@ const COMPARERS: readonly Comparer[] = [
   identity,
   settings,
   amounts,
+  output,
   outside,
 ];
 

@@ -1,5 +1,6 @@
 // What one look at a service shows, and what an examination adds to it. A part that could not be read is absent, and is not compared.
 import type { Millis } from '@reknit/base';
+import type { Rhythm } from '../log/rhythms.js';
 
 export interface OtherProcess {
   readonly pid: number;
@@ -85,6 +86,8 @@ export interface PictureFacts {
   readonly selfCalls?: { readonly address: string; readonly count: number } | undefined;
   /** The names that /etc/hosts has an entry for. */
   readonly inHostsFile?: readonly string[];
+  /** A line that its present process has written steadily, and no longer writes. */
+  readonly missedLine?: Rhythm | undefined;
 }
 
 /** An error of its healthy time. */
