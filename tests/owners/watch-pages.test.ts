@@ -119,7 +119,7 @@ it('ends the watch and removes its unit', async () => {
 });
 
 it('takes a URL out of the arguments of a watch in the foreground', async () => {
-  const script = `set -m; reknit watch --data other --page ${HOOK}/$WORD >hand.out 2>&1 &
-    until grep -q "is watching" hand.out; do kill -0 $!; sleep 0.2; done; cat /proc/$!/cmdline; kill -INT $!; wait $!`;
+  const script = `set -m; reknit watch --data other --page ${HOOK}/$WORD >other.out 2>&1 &
+    until grep -q "is watching" other.out; do kill -0 $!; sleep 0.2; done; cat /proc/$!/cmdline; kill -INT $!; wait $!`;
   expect((await machine.run(`WORD=hunter2; ${script}`)).replaceAll('\0', '')).toBe('reknit watch');
 });
