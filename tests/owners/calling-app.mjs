@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 const own = process.argv[2];
@@ -17,6 +18,7 @@ const logIn = (options, atReady) =>
   });
 
 const CALLS = {
+  work: (ms) => sleep(Number(ms)),
   postgres: (host) => logIn({ host, port: 5432 }, (socket) => socket.end('X\0\0\0\x04')),
   psql: () => promisify(execFile)(globSync('/usr/lib/postgresql/*/bin/psql')[0], ['-U', 'postgres', '-c', 'select 1']),
   http: (host, port) =>

@@ -15,7 +15,7 @@ const SERVERS = {
   3003: 'http 127.0.0.1 4000',
   4000: 'http api 4001',
   4001: 'http store 4002',
-  4002: '',
+  4002: 'work 20',
   4003: 'http 172.17.0.1 3002',
 };
 const UNITS = { app: 3000, report: 3001, pooled: 3002, gateway: 3003 };

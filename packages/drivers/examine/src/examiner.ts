@@ -218,11 +218,14 @@ export class Examiner {
 
   /** Learns at once what one look can show of the calls. It takes several seconds if there are brief ones. */
   async surveyCalls(): Promise<void> {
+    // The regular survey may have looked before all listeners were known, and would not look again yet.
+    this.#calls.end();
+    const calls = new CallSurvey();
     for (const [subject, recorder] of this.#recorders) await recorder.sample(this.#viewOf(subject));
     await Promise.allSettled([...this.#recorders.values()].map(({ run }) => run.files?.texts));
     await this.#finishSurveys();
-    await this.#calls.look(new ServiceMap(this.#neighbours()), this.#stamp(), Number.POSITIVE_INFINITY);
-    await this.#calls.watching;
+    await calls.look(new ServiceMap(this.#neighbours()), this.#stamp(), Number.POSITIVE_INFINITY);
+    await calls.watching;
   }
 
   async connections(subject: string): Promise<readonly OutgoingConnection[]> {

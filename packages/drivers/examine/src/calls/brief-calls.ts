@@ -119,11 +119,13 @@ class Watch {
   }
 
   #sample(): void {
-    const [began, before] = [performance.now(), this.#unix];
+    const [began, before] = [process.threadCpuUsage(), this.#unix];
     this.#unix = readUnixSockets('self');
     this.#noteHolders();
     for (const { target, path } of newUnixCalls(before, this.#unix)) this.#tell(target, path);
-    this.#spent.workMs += performance.now() - began;
+    // On a busy machine the clock would count the turns of other processes.
+    const { user, system } = process.threadCpuUsage(began);
+    this.#spent.workMs += (user + system) / 1000;
   }
 
   async #readTables(): Promise<void> {
