@@ -41,10 +41,14 @@ export interface Redactor {
 
 type OnTaken = (secret: string) => void;
 
+/** A variable such as `PGHOST=127.0.0.1` must not hide the address of every local listener. */
+const LOCAL_ADDRESS = /^(?:127\.0\.0\.1|0\.0\.0\.0|\[?::1?\]?)$/;
+
 /** Returns what replaces each form, the longest form first. The parentheses keep a shell from running a command with such a gap. */
 function markersFor(known: Iterable<KnownSecret>): readonly (readonly [form: string, marker: string])[] {
   const markers = new Map<string, string>();
   for (const each of known) {
+    if (LOCAL_ADDRESS.test(typeof each === 'string' ? each : each[1])) continue;
     const marker = typeof each === 'string' ? LEFT_OUT : `($${each[0]})`;
     for (const form of formsOf(each)) if (!markers.has(form)) markers.set(form, marker);
   }

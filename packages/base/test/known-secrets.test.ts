@@ -36,3 +36,8 @@ test('a password of the command line is removed where the program logs it alone'
     '($ARGUMENT) is wrong; see /etc/shop in 3600000 ms',
   );
 });
+
+test('a variable that holds only a local address hides nothing', () => {
+  const redact = createRedactor(Object.entries({ PGHOST: '127.0.0.1', DB: '10.1.2.3' }));
+  expect(redact('http://127.0.0.1:8000/health calls 10.1.2.3')).toBe('http://127.0.0.1:8000/health calls ($DB)');
+});

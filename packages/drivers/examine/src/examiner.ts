@@ -47,7 +47,7 @@ import { declaredPaths } from './declared.js';
 import type { Neighbour } from './dependency-facts.js';
 import { descriptorsOf, ownSockets, readSockets } from './descriptors.js';
 import type { ExaminedInstance } from './examined-instance.js';
-import { recordingOf, secretsIn, withoutLoopback } from './finding-secrets.js';
+import { recordingOf, secretsIn } from './finding-secrets.js';
 import { isJudgedByFiles } from './inspect-program.js';
 import { ListenerWatch, type ListeningInstance } from './listener-watch.js';
 import type { DiskCheck } from './machine/disk-check.js';
@@ -267,7 +267,7 @@ export class Examiner {
       const facts = await collection.collect();
       const known = [...recorder.secretsOf(view), ...this.#secretsOfDatabases(facts), ...secretsIn(facts)];
       recordIfAsked(facts, known);
-      const redact = createRedactor(withoutLoopback(known));
+      const redact = createRedactor(known);
       const outlook = outlookOf(withPresentableChanges(facts, redact));
       const base = baseFactsOf(facts).map((fact) => presentableFact(fact, redact));
       if (request.about === 'changes') return { at: facts.at, outlook, facts: base, unavailable: [], history: [] };

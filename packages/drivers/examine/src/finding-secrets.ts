@@ -27,10 +27,6 @@ export function secretsIn({ errors }: CauseFacts): readonly string[] {
   return [...seen.values];
 }
 
-/** A variable such as `PGHOST=127.0.0.1` must not hide the address of every local listener. */
-export const withoutLoopback = (known: readonly KnownSecret[]): readonly KnownSecret[] =>
-  known.filter((each) => !/^(?:127\.0\.0\.1|0\.0\.0\.0|\[?::1?\]?)$/.test(textOf(each)));
-
 /** Plain paths and addresses stay, because a replay of the facts must recognise them. */
 export function recordingOf(facts: CauseFacts, known: readonly KnownSecret[]): string {
   const redact = createRedactor(known.filter((each) => !isPathOrAddress(textOf(each))));
