@@ -34,7 +34,7 @@ export function sessionIn(title: string): Omit<TitledSession, 'id' | 'stateMs'> 
   return {
     ...{ database, client: host === undefined ? user! : `${user} from ${host}`, clientPort: Number(port) },
     ...{ state: idle, statement: command, blockedBy: [] },
-    ...(waiting === ' waiting' && { awaitsLock: true }),
+    ...(waiting && (waiting === ' waiting' ? { awaitsLock: true } : { awaitsReplica: true })),
   };
 }
 

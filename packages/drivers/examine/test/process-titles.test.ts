@@ -15,6 +15,7 @@ test.each([
 test('a commit that waits for a replica does not wait for a lock', () => {
   expect(sessionIn('postgres: app shop [local] COMMIT waiting for 0/3000148')).toEqual({
     ...{ client: 'app', clientPort: -1, database: 'shop', state: 'active', statement: 'COMMIT', blockedBy: [] },
+    awaitsReplica: true,
   });
 });
 
@@ -94,6 +95,14 @@ test('no holder is named among several open transactions', () => {
 test('a brief wait, or one of another client, is no cause', () => {
   expect(causeWith([OPEN, ['shop 127.0.0.1(4001) SELECT waiting', 0.2]])).toBeUndefined();
   expect(causeWith([OPEN, QUEUE[0], ['shop 127.0.0.1(4001) idle', 0]])).toBeUndefined();
+});
+
+test('a commit that waits for a replica is not put down to the plan of its statement', () => {
+  expect(causeWith([['shop 127.0.0.1(4001) INSERT waiting for 0/3000148', 17]])).toMatchObject({
+    summary: 'commits in db wait for a synchronous replica',
+    nextStep: expect.stringContaining('bring that replica back'),
+  });
+  expect(causeWith([['shop 127.0.0.1(4001) INSERT', 17]])?.summary).toBe('slow queries run in db');
 });
 
 test('a server that is no component is blamed by its address', () => {

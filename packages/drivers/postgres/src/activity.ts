@@ -15,6 +15,7 @@ const ACTIVITY = `with clients as (select * from pg_stat_activity where backend_
       'client', concat_ws(' ', usename, 'with ' || nullif(application_name, ''), 'from ' || host(client_addr)),
       'stateMs', coalesce(round(1000 * extract(epoch from now() - state_change)), 0),
       'blockedBy', case when wait_event_type = 'Lock' then pg_blocking_pids(pid) else '{}' end,
+      'awaitsReplica', wait_event is not distinct from 'SyncRep',
       'statement', coalesce(left(query, 120), ''))), '[]')
       from (select * from clients order by xact_start limit 300) oldest) as sessions,
     (select json_build_object('name', slot_name, 'bytes', pg_current_wal_lsn() - restart_lsn) from pg_replication_slots

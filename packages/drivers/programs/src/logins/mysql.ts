@@ -116,6 +116,7 @@ function sessionOf({ id, user, host, command, time, state, info, trx }: Row, wai
     stateMs: 1000 * Number(time),
     blockedBy: waits.flatMap(({ waiter, holder }) => (Number(waiter) === Number(id) ? Number(holder) : [])),
     ...((trx === 'LOCK WAIT' || /^Waiting for .*(?:lock|flush)$/.test(String(state))) && { awaitsLock: true }),
+    ...(/^Waiting for semi-sync ACK/.test(String(state)) && { awaitsReplica: true }),
     // Double quotes enclose a text here, and # begins a comment.
     statement: untilFirstLiteral(String(info ?? '').replace(/["#]/, "'")),
   };

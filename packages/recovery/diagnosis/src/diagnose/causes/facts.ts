@@ -186,6 +186,8 @@ export interface DatabaseSession {
   readonly blockedBy: readonly number[];
   /** It waits for a lock, even if `blockedBy` does not say whose. */
   readonly awaitsLock?: boolean | undefined;
+  /** Its commit waits until a synchronous replica confirms it. */
+  readonly awaitsReplica?: boolean | undefined;
   /** The beginning of its last statement, up to the first literal. */
   readonly statement: string;
 }

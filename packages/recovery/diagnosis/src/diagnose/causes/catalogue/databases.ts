@@ -148,7 +148,8 @@ export const slowQuery: CauseEntry = {
   precedence: 350,
   location: 'dependency',
   afterChange: 'load',
-  meaning: 'The program waits for statements that run for long in a database, although no lock blocks them.',
+  meaning:
+    'The program waits for statements that run for long in a database, or for commits that await a replica. No lock blocks them.',
   fromState(facts) {
     const awaited = facts.dependencies.filter((each) => mayWaitFor(each, facts));
     const [command] = awaited.flatMap((each) => slowCommandIn(each) ?? []);
@@ -160,7 +161,8 @@ export const slowQuery: CauseEntry = {
         .find((each) => each.state === 'active' && each.stateMs >= BLOCKED_MS_MIN && !isBlocked(each));
       if (slow === undefined || database === undefined) continue;
       return {
-        summary: say('cause.slow-query', { database: name }),
+        summary: say(slow.awaitsReplica ? 'cause.slow-query.replica' : 'cause.slow-query', { database: name }),
+        ...(slow.awaitsReplica && { nextStep: say('fix.slow-query.replica') }),
         support: 'observed',
         blamed: blameComponent(dependency),
         evidence: [seen(describeSession(slow, database))],
@@ -171,8 +173,10 @@ export const slowQuery: CauseEntry = {
   texts: {
     'cause.slow-query': 'slow queries run in {database}',
     'cause.slow-query.command': '{database} is kept busy by the slow command {command}, from the session at {client}',
+    'cause.slow-query.replica': 'commits in {database} wait for a synchronous replica',
     'fix.slow-query': 'look at the plan of that statement with  explain  and check its indexes',
     'fix.slow-query.command': 'make that client send cheaper or fewer commands;  SLOWLOG GET  shows their arguments',
+    'fix.slow-query.replica': 'bring that replica back, or make the replication asynchronous if you can accept that risk',
   },
 };
 
