@@ -32,8 +32,9 @@ const PAGES = {
   failing: /TypeError.*logging-app\.mjs/,
   calling: /127\.0\.0\.1:3004/,
   // The titles of its processes prove the lock, so the database leads the page of the worker that waits.
-  postgresql: /locked.*session \d+ of postgresql/s,
-  crowded: /connection/,
+  postgresql: /^postgresql is degraded: locked: queries wait for a lock in postgresql, which session \d+ .*pg_blocking_pids/s,
+  // It calls nobody, so the failures beside it are no part of its page.
+  crowded: /^(?!.*(?:TypeError|postgresql))crowded is down: it has reached its connection limit/s,
 };
 
 let machine: Machine;

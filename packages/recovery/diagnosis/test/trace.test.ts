@@ -51,12 +51,12 @@ async function trace(fleet: Record<string, Testimony>, users: Lead[] = []) {
     asked.push(subject);
     return fleet[subject]!;
   };
-  const { cause } = await traceFailure({ ...Object.values(fleet)[0]!, place: places[0]! }, 5000, {
+  const { cause, unrelated } = await traceFailure({ ...Object.values(fleet)[0]!, place: places[0]! }, 5000, {
     places,
     ask,
     usersOf: async () => users,
   });
-  return { asked, cause, chain: cause?.chain?.map(({ subject }) => subject) };
+  return { asked, cause, unrelated, chain: cause?.chain?.map(({ subject }) => subject) };
 }
 
 test('a circle of calls asks each instance once', async () => {
@@ -81,6 +81,15 @@ test.each([
     c: failing([], STALE, { state: 'passing' }),
   });
   expect(chain).toEqual(['a', root]);
+});
+
+test('an instance that was asked whether it overloads a server, and does not call it, is no part of that failure', async () => {
+  const { asked, unrelated } = await trace({
+    server: failing([], { ...STALE, name: 'overloaded' }),
+    caller: failing([calls('server')]),
+    stranger: failing([], STALE),
+  });
+  expect([asked, unrelated]).toEqual([['caller', 'stranger'], ['stranger']]);
 });
 
 test('a long chain is followed through six instances', async () => {

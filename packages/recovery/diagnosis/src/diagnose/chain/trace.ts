@@ -74,7 +74,7 @@ const rankOf = (path: Path): number =>
 export interface TraceResult extends ChainEnd {
   /** It is undefined if the other instances add nothing to the origin's own cause. */
   readonly cause: RootCause | undefined;
-  /** The databases that were asked on the off chance, and in vain. What they show is no part of this failure. */
+  /** The databases and possible callers that were asked on the off chance, and in vain. What they show is no part of this failure. */
   readonly unrelated: readonly string[];
 }
 
@@ -86,6 +86,8 @@ class Trace {
   readonly #agoMs: Millis;
   readonly #fleet: Fleet;
   readonly #tried: Set<string> = new Set();
+  /** Those that were asked whether they call the root, and do not. */
+  readonly #strangers: Set<string> = new Set();
   readonly #asked: Map<string, Promise<Witness>> = new Map();
 
   constructor(origin: Witness, agoMs: Millis, fleet: Fleet) {
@@ -105,7 +107,11 @@ class Trace {
     const { cause, consumer } = await this.#explain(paths, heard);
     const path = paths[0]?.witnesses ?? [this.#origin];
     const { places } = this.#fleet;
-    return { cause, unrelated, ...chainEndOf({ path, heard, cause, consumer: consumer?.component, places, agoMs: this.#agoMs }) };
+    return {
+      cause,
+      unrelated: [...unrelated, ...this.#strangers],
+      ...chainEndOf({ path, heard, cause, consumer: consumer?.component, places, agoMs: this.#agoMs }),
+    };
   }
 
   async #explain(
@@ -279,7 +285,12 @@ class Trace {
       const use = user.absence && users.find(({ subject }) => subject === user.place.subject);
       return use ? { ...user, leads: [{ ...use, subject: root.place.subject }] } : user;
     };
-    return consumerOf(root, cause, (await this.#hearAll(others.slice(0, BRANCHES_MAX))).map(counted));
+    const strangers = others.filter((each) => suspicionOf(each) === 0 && !this.#asked.has(each.subject));
+    const heard = (await this.#hearAll(others.slice(0, BRANCHES_MAX))).map(counted);
+    for (const { place, leads } of heard)
+      if (strangers.includes(place) && !place.job && leads.every(({ subject }) => subject !== root.place.subject))
+        this.#strangers.add(place.subject);
+    return consumerOf(root, cause, heard);
   }
 }
 
