@@ -179,7 +179,13 @@ describe('differences', () => {
     const found = baseFactsOf({ ...factsWith({ missedLine }), ...more }).filter(({ kind }) => kind === 'difference');
     expect(found.map(({ isCalm }) => isCalm)).toEqual(calm);
     for (const each of found)
-      expect(each).toMatchObject({ text: 'a line that came every 5 s has not come for 40 s', quote: ['prices refreshed'] });
+      expect(each).toMatchObject({ text: 'a regular line of its log has not come for 40 s', quote: ['prices refreshed'] });
+  });
+
+  test('the clients that pile up in front of a program that waits for a server are no news', () => {
+    const facts = between({ callers: { '10.0.0.9': 1 } }, { callers: { '10.0.0.9': 10 } });
+    const waiting = { servers: [{ address: '127.0.0.1:3003', connections: 8, waitedMs: 9000, isUnread: true }], holders: [] };
+    expect([told(facts), told({ ...facts, waiting })]).toEqual([[expect.stringContaining('held by 10.0.0.9')], []]);
   });
 
   test('a failure of TLS tells that the name leads to another machine', () => {

@@ -174,7 +174,8 @@ export class Tracer implements Tracing {
         const latest = this.#places().find((each) => each.subject === place.subject && each.host === place.host);
         // A late examination must not withdraw the complaint about it.
         const takesTrial = place.host === name ? host.complaints?.takesTrial(place.subject, question.agoMs) : undefined;
-        resolve({ ...fromReport(latest ?? place, say('term.no-answer', { host: place.host })), takesTrial });
+        const absence = place.host === name ? say('term.unfinished') : say('term.no-answer', { host: place.host });
+        resolve({ ...fromReport(latest ?? place, absence), takesTrial });
       };
       const timer = clock.after(ANSWER_MS_MAX, giveUp);
       void this.#fetch(place, question)

@@ -177,7 +177,7 @@ export const CAUSES = {
   'term.processor-time': 'processor time',
   'term.proxy': 'the proxy on {name}',
   'term.read': 'read',
-  'term.read-only': 'it is read-only, as a replica is',
+  'term.read-only': 'it is a replica or is set to read-only',
   'term.revision': 'the revision of {name}',
   'term.server-at': '{owner} at {address}',
   'term.sigabrt': 'an abort',

@@ -33,7 +33,7 @@ export const DIFFERENCES = {
   'differs.resolvers': 'the name servers in /etc/resolv.conf are now {now} in place of {usual}',
   'differs.threads': 'it has {now} threads, usually {usual}',
   'differs.threads.stuck': '{now} of its threads wait for a disk or a mount, usually {usual}',
-  'differs.output': 'a line that came every {usual} has not come for {age}',
+  'differs.output': 'a regular line of its log has not come for {age}',
   'differs.unanswered': '{address} has not answered its attempts to connect (waiting: {count})',
   'differs.user': 'it now runs as user {now} in place of {usual}',
   'differs.variables.added': 'its environment has gained {names}',

@@ -455,7 +455,7 @@ export const CAUSES = {
   'term.processor-time': '处理器时间',
   'term.proxy': '{name} 上的数据库反向代理',
   'term.read': '读取',
-  'term.read-only': '它是只读的，可能是从库',
+  'term.read-only': '它是从库，或被设为只读',
   'term.revision': '{name} 的修订版本',
   'term.server-at': '位于 {address} 的 {owner}',
   'term.sigabrt': '异常中止',

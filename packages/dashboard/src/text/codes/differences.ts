@@ -33,7 +33,7 @@ export const DIFFERENCES = {
   'differs.resolvers': '/etc/resolv.conf 中的域名服务器现在是 {now}，而不是 {usual}',
   'differs.threads': '它有 {now} 个线程，平时为 {usual} 个',
   'differs.threads.stuck': '它有 {now} 个线程在等待磁盘或挂载，平时为 {usual} 个',
-  'differs.output': '原先每 {usual} 出现一次的日志行已有 {age} 没有出现',
+  'differs.output': '原先定期出现的一行日志已有 {age} 没有出现',
   'differs.unanswered': '{address} 没有应答它的连接请求（等待中：{count}）',
   'differs.user': '它现在以用户 {now} 运行，而不是 {usual}',
   'differs.variables.added': '它的环境中新增了 {names}',

@@ -386,6 +386,16 @@ describe('a failure that is traced along learnt calls', () => {
     expect(pages[0]?.text).toContain('could not examine it');
   });
 
+  it('does not say that its own host did not answer if a callee is examined too late', async () => {
+    const { fail, pass, conditionOf } = await site({ callees, stuck: 'n2', restartCures: false });
+    await pass(10);
+    for (const subject of ['n1', 'n2']) fail(subject);
+    await pass(30);
+    const told = JSON.stringify(conditionOf('n1')?.rootCause);
+    expect(told).toContain('its examination did not finish');
+    expect(told).not.toContain('did not answer');
+  });
+
   async function courseOf(options: Options) {
     const { fail, pass, pages, agent } = await site({ ...options, restartCures: false });
     await pass(10);

@@ -186,7 +186,7 @@ export function describeJob({ runs = 1, ageMs = 0, origin, ...process }: Job): M
   return origin === undefined ? job : say('term.started-by', { job, origin });
 }
 
-const callers: Comparer = (picture) => {
+const callers: Comparer = (picture, facts) => {
   const local = (picture.callers ?? []).map((caller) => {
     const { component, count: now, runs = 1 } = caller;
     const usual = usualAmountOf(
@@ -200,12 +200,14 @@ const callers: Comparer = (picture) => {
   });
   const isTold = (key: string): boolean =>
     key === OTHER_CALLERS || (picture.callers ?? []).some((each) => each.component === key);
+  // Clients pile up in front of a program that waits for a server.
+  const isEffect = (facts.waiting?.servers.length ?? 0) > 0;
   const others = (keysOf(picture.now.callers) ?? []).filter((key) => !isTold(key));
   return [
     ...local,
     ...others.map((caller) => {
       const growth = growthOf(picture, (look) => countIn(look.callers, caller), CROWD_MIN);
-      return growth && say('differs.caller', { caller, ...growth });
+      return growth && weakIf(isEffect, say('differs.caller', { caller, ...growth }));
     }),
   ];
 };
@@ -297,9 +299,8 @@ const amounts: Comparer = (picture) => {
 /** A program that hangs as a whole writes nothing, which is no news. */
 const output: Comparer = ({ missedLine }, facts) => {
   if (missedLine === undefined || facts.state !== 'failing' || facts.isDatabase || facts.isLogUnread) return [];
-  const { line, firstAt, lastAt, count } = missedLine;
-  const times = { age: describeSpan(facts.at - lastAt), usual: describeSpan((lastAt - firstAt) / (count - 1)) };
-  return [{ ...weakIf(isSilent(facts), say('differs.output', times)), quote: [line] }];
+  const told = say('differs.output', { age: describeSpan(facts.at - missedLine.lastAt) });
+  return [{ ...weakIf(isSilent(facts), told), quote: [missedLine.line] }];
 };
 
 /** What a program makes of an answer that it did not expect. Anybody may have sent it, so this only decides what is worth telling. */
