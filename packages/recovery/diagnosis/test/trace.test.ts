@@ -92,6 +92,17 @@ test('an instance that was asked whether it overloads a server, and does not cal
   expect([asked, unrelated]).toEqual([['caller', 'stranger'], ['stranger']]);
 });
 
+test("the step that ends another's session is meant for the database, and not for the link that waits", async () => {
+  const summary = say('cause.database-lock.held', { database: 'c', session: 7 });
+  const lock: RootCause = {
+    ...{ ...STALE, name: 'database-lock', location: 'dependency', blamed: { kind: 'component', name: 'c' } },
+    ...explanationOf({ summary, nextStep: say('fix.database-lock') }),
+  };
+  const c = failing([], lock, { state: 'passing' });
+  const { cause } = await trace({ a: failing([calls('b', 'named')]), b: failing([calls('c', 'waiting')], lock), c });
+  expect([cause?.summary, cause?.nextStep]).toEqual([expect.stringMatching(/^b on b: /), expect.stringMatching(/^for c on c: /)]);
+});
+
 test('a long chain is followed through six instances', async () => {
   const { chain } = await trace(
     Object.fromEntries(Array.from({ length: 50 }, (_, at) => [`s${at}`, failing([calls(`s${at + 1}`)])])),

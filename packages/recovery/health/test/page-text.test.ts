@@ -375,3 +375,11 @@ test('a page says what the examination has missed, unless the cause is confirmed
   expect(rowsOf('Reknit', { facts })).toEqual(['could not check its files and disks']);
   expect(rowsOf('Reknit', { facts, rootCause: cause(say('cause.deadlock'), say('fix.deadlock')) })).toEqual([]);
 });
+
+test('a program at the end of a chain is not named as the server of its own failed call', () => {
+  const tls = say('cause.tls-failure', { service: say('term.some-dependency'), problem: say('term.untrusted') });
+  const link = (name: string, told: Said) => ({ subject: `${name}-1`, component: name, host: 'a', ...told });
+  const chain = [link('nginx', say('term.link-failing')), link('shop', tls)] as RootCause['chain'];
+  const [headline] = linesOf({ rootCause: cause(tls, say('fix.tls-failure'), { name: 'tls-failure', chain }) });
+  expect(headline).toMatch(/^shop is down: TLS to a dependency fails/);
+});

@@ -203,6 +203,7 @@ function withNamedService(clause: Clause, { chain = [] }: RootCause): Clause {
   const service = namesIn(chain).at(-1);
   if (service === undefined || !UNNAMED.has(known)) return clause;
   // The chain may end at the caller, whose callee is not supervised.
+  if (chain.at(-1)?.code === code) return clause;
   if (clause.names.length > 0 && clause.names[0]!.split(' ')[0] === chain.at(-1)?.subject) return clause;
   const renamed = { code, values: { ...values, service } };
   return { ...clause, ...renamed, text: shortTextOf(renamed) ?? clause.text, names: [] };

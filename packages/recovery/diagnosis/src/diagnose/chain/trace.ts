@@ -378,6 +378,8 @@ function ownerOf(path: Path): Witness {
   const { witnesses, cause, teller } = path;
   // The caller notices an expired certificate, but its owner has to renew it.
   if (cause.name === 'certificate-expired') return rootOf(path);
+  // Another's session is ended in the database, and not in the program that waits for it.
+  if (cause.code?.startsWith('cause.database-lock.held') && teller !== witnesses[0]) return rootOf(path);
   if (cause.name !== 'credentials-rejected') return teller;
   // The password is that of the refused program, whoever has logged the refusal.
   if (cause.code === 'cause.relayed') return rootOf(path);
