@@ -179,6 +179,8 @@ export interface ServiceDeclaration {
   readonly envFiles: readonly string[];
   /** The env files that could not be read. While there is one, its secrets are unknown, so no text of the service may be quoted in a page. */
   readonly unreadEnvFiles: readonly string[];
+  /** The variables of `env` that its own commands have written, so that nobody has declared them. */
+  readonly generatedVariables?: readonly string[];
   /** The env files that do not exist, although it cannot start without them. */
   readonly missingEnvFiles?: readonly string[];
   /** The files of this machine that declare it: the unit file, its drop-ins and env files, or the files of Compose. */

@@ -58,6 +58,14 @@ function isAbsent(path: string): boolean {
   }
 }
 
+/** True for an env file in /run that a command of the unit itself names, as MariaDB's does to pass a value to its server. */
+export const isGeneratedBy = (unitText: string, envFile: string): boolean =>
+  envFile.startsWith('/run/') &&
+  unitText
+    .replaceAll('\\\n', ' ')
+    .split('\n')
+    .some((line) => line.startsWith('ExecStartPre=') && line.includes(envFile));
+
 export function declarationOf(name: string, unit: Properties): ServiceDeclaration | undefined {
   if (phaseIn(unit) === 'missing') return undefined;
   const services = (...keys: string[]): readonly string[] =>
@@ -67,10 +75,12 @@ export function declarationOf(name: string, unit: Properties): ServiceDeclaratio
     .filter(Boolean);
   const envTexts = envFiles.map(readText);
   const unitFiles = [textOf(unit, 'FragmentPath'), ...wordsOf(unit, 'DropInPaths')].filter(Boolean);
+  const unitText = unitFiles.map((file) => readText(file) ?? '').join('\n');
   // `systemctl show` prints only the kind of the output, without its path.
-  const outputs = unitFiles.flatMap((file) => [
-    ...(readText(file) ?? '').matchAll(/^Standard(?:Output|Error)=\w+:(\/.*?)\s*$/gm),
-  ]);
+  const outputs = [...unitText.matchAll(/^Standard(?:Output|Error)=\w+:(\/.*?)\s*$/gm)];
+  const generatedVariables = envFiles.flatMap((file, at) =>
+    isGeneratedBy(unitText, file) ? Object.keys(variablesIn(envTexts[at] ?? '')) : [],
+  );
   const command = /argv\[\]=(.*?)(?: ; ignore_errors=|$)/.exec(textOf(unit, 'ExecStart'))?.[1]?.split(' ') ?? [];
   const [cwd, user] = [textOf(unit, 'WorkingDirectory').replace(/^[!-]/, ''), textOf(unit, 'User')];
   const isShell = textOf(unit, 'Type') === 'oneshot' && /(^|\/)true$/.test(command[0] ?? 'true');
@@ -80,6 +90,7 @@ export function declarationOf(name: string, unit: Properties): ServiceDeclaratio
     name,
     command,
     env: Object.assign({}, splitVariables(wordsOf(unit, 'Environment')), ...envTexts.map((text) => variablesIn(text ?? ''))),
+    ...(generatedVariables.length > 0 && { generatedVariables }),
     envFiles,
     unreadEnvFiles: envFiles.filter((file, index) => envTexts[index] === undefined && !isAbsent(file)),
     missingEnvFiles: envFiles.filter(

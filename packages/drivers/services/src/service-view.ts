@@ -14,7 +14,17 @@ const unnamedSettingsOf = (unit: string, words: readonly string[]): readonly str
 export function asDeclaredByOwner(
   managed: ExaminedInstance,
   { kind, name }: ServiceName,
-  { command: words, cwd = '/', env, user, files, image, unreadEnvFiles, memoryLimitBytes }: ServiceDeclaration,
+  {
+    command: words,
+    cwd = '/',
+    env,
+    user,
+    files,
+    image,
+    unreadEnvFiles,
+    memoryLimitBytes,
+    generatedVariables,
+  }: ServiceDeclaration,
 ): ExaminedInstance {
   const [command = '', ...args] = words;
   // The accounts of a container are not those of this machine.
@@ -28,9 +38,11 @@ export function asDeclaredByOwner(
   // A unit's files take effect only at a start, like an env file.
   const envFiles = kind === 'unit' ? files : [];
   const config = [...managed.component.config, ...(kind === 'unit' ? unnamedSettingsOf(name, words) : [])];
+  // What differs between the two is given to one process, and counts as no change of the declaration or the settings.
+  const lasting = Object.fromEntries(Object.entries(env).filter(([key]) => !generatedVariables?.includes(key)));
   return {
     ...managed,
-    component: { ...managed.component, ...declared, command: [...words, image ?? ''], config },
+    component: { ...managed.component, ...declared, env: lasting, command: [...words, image ?? ''], config },
     instance: { ...managed.instance, ...declared, command, args, envFiles },
     ...(unreadEnvFiles.length === 0 && { variables: env }),
   };
