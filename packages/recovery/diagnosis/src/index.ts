@@ -43,7 +43,7 @@ export { rankOfDifference } from './diagnose/causes/picture/differences.js';
 export { asUnfinished, isUnchecked, withoutExclusions } from './diagnose/causes/unfinished.js';
 export { firstOfEach, joinFacts, withEarlier } from './diagnose/chain/gather-facts.js';
 export type { ChainEnd } from './diagnose/chain/last-program.js';
-export { explainsLess, isSpecific } from './diagnose/chain/links.js';
+export { explainsLess, isSpecific, restartedCalleeIn } from './diagnose/chain/links.js';
 export { listenersFor, placesAt } from './diagnose/chain/testimony.js';
 export type { TraceResult } from './diagnose/chain/trace.js';
 export { withoutText } from './diagnose/chain/withhold.js';

@@ -4,11 +4,13 @@ import { accountRows, deriveConditions } from '@reknit/health';
 import { describe, expect, test } from 'vitest';
 import { withBoundedFacts } from '../../engine/src/watch/subject-report.js';
 import { accountAlong } from '../../health/src/account.js';
+import { quotedErrors } from '../../health/src/pages/wording/facts.js';
 import {
   baseFactsOf,
   type CauseFacts,
   ErrorHistory,
   errorBlocksIn,
+  finalErrorsIn,
   findRootCause,
   NewLines,
   presentableFact,
@@ -211,4 +213,45 @@ describe('an error that has ceased', () => {
     const summariesAt = (at: number) => noticesOf({ ...calm, at, surges: errors.toReversed() }).map(({ summary }) => summary);
     expect([summariesAt(NOW), summariesAt(NOW + 20_000)]).toEqual([[expect.stringContaining('contains errors')], []]);
   });
+});
+
+test('an error from before a healthy time is told only of a program that hangs', () => {
+  const lastLine = { line: 'Error: connect ECONNREFUSED 127.0.0.1:81', count: 1, firstAt: 1000, lastAt: 1000 };
+  expect(told({ lastLine, wellUntil: 50_000, unserved: 'error' })).toEqual([]);
+  expect(told({ lastLine, wellUntil: 50_000, unserved: 'wait' })).toEqual([expect.stringContaining('ECONNREFUSED')]);
+  expect(told({ lastLine, wellUntil: 2000, unserved: 'error' })).toEqual([expect.stringContaining('ECONNREFUSED')]);
+});
+
+test.each([
+  [
+    'a path',
+    [
+      `[ERROR] mariadbd: Can't create/write to file '/tmp/ibLKOxOQ' (Errcode: 13 "Permission denied")`,
+      '[ERROR] InnoDB: Unable to create temporary file; errno: 13',
+      '[ERROR] InnoDB: Plugin initialization aborted with error Generic error',
+      "[ERROR] Plugin 'InnoDB' registration as a STORAGE ENGINE failed.",
+      '[ERROR] Unknown/unsupported storage engine: InnoDB',
+      '[ERROR] Aborting',
+    ],
+    /\/tmp\/ibLKOxOQ.*Permission denied/,
+  ],
+  [
+    'a line of a file',
+    [
+      'Error: /usr/bin/pg_ctl start -o -c config_file="/etc/pg/postgresql.conf"  exited with status 1:',
+      '[866] LOG:  specifying both host name and CIDR mask is invalid: "reports.example/32"',
+      '[866] CONTEXT:  line 105 of configuration file "/etc/pg/pg_hba.conf"',
+      '[866] FATAL:  could not load pg_hba.conf',
+      '[866] LOG:  database system is shut down',
+      'pg_ctl: could not start server',
+      'Examine the log output.',
+    ],
+    /CIDR mask is invalid.*line 105 of configuration file/,
+  ],
+])('of the errors of a failed start, a page quotes the one that names %s', (_, output, expected) => {
+  const once = { source: 'log', count: 1, countBefore: 0, firstAt: NOW, lastAt: NOW } as const;
+  const errors = finalErrorsIn(output).map((block) => ({ ...block, ...once }));
+  const exited = { state: 'exited', failedAtStart: true, exit: { code: 1 }, errors } as const;
+  const quoted = quotedErrors({ rootCause: findRootCause({ ...FAILING, ...exited }), facts: factsOf(exited) }, NOW);
+  expect(quoted.map(({ quote }) => quote?.join(' '))).toContainEqual(expect.stringMatching(expected));
 });

@@ -1,5 +1,6 @@
 // Where the failure of nginx → application → database is traced to, from the facts of each, also if some are missing.
 import { say } from '@reknit/base/codes';
+import { accountRows } from '@reknit/health';
 import { describe, expect, test } from 'vitest';
 import {
   baseFactsOf,
@@ -13,6 +14,7 @@ import {
   testimonyOf,
   traceFailure,
 } from '../src/diagnose/causes/index.js';
+import { explainsLess, likely } from '../src/diagnose/chain/links.js';
 
 const NOW = 600_000;
 const ONSET = NOW - 10_000;
@@ -274,5 +276,67 @@ describe('an error that the database logs and its caller repeats', () => {
       (await trace({ app: { errors: logged(line) }, db: { errors: logged(line) } })).cause?.summary.startsWith('db-1') ?? false;
     expect(await isRoot('error: could not receive data: Connection reset by peer')).toBe(false);
     expect(await isRoot('error: could not receive data: the page is torn')).toBe(true);
+  });
+});
+
+describe('an error that has ceased beside one that goes on', () => {
+  const socket = '/run/php/shop.sock';
+  const missing = `[crit] 7#7: *5 connect() to unix:${socket} failed (2: No such file or directory) while connecting to upstream`;
+  const lasting = logged('PHP Fatal error:  Uncaught PDOException: could not find driver in /srv/index.php:13');
+  const causeOf = (ceased: LoggedError[], more: Partial<CauseFacts> = {}) =>
+    findRootCause({ ...factsOf('front', ['app']), errors: [...lasting, ...ceased], ...more })?.name;
+  const socketThat = (exists: boolean) => ({ paths: [{ named: socket, path: socket, isOwn: false, exists, mount: '/' }] });
+
+  test('a socket that was missing during a restart is not the cause', () => {
+    expect(causeOf(logged(missing, ONSET, ONSET + 1000), socketThat(true))).toBe('new-error');
+  });
+
+  test('a socket that is still missing stays the cause', () => {
+    expect(causeOf(logged(missing, ONSET, ONSET + 1000), socketThat(false))).toBe('dependency-down');
+  });
+
+  test.each([
+    [20_000, 'new-error'],
+    [0, 'dependency-down'],
+  ])('a bad answer of a callee that was last logged %i ms ago makes the cause %s', (ageMs, name) => {
+    expect(causeOf(logged('Error: prices answered 503', NOW - 21_000, NOW - ageMs), { wellUntil: NOW - 22_000 })).toBe(name);
+  });
+});
+
+describe('a failure that begins with the restart of a callee', () => {
+  const errors = logged('psycopg2.InterfaceError: connection already closed');
+  const stack = { app: { ...FAILS, errors }, db: { startedAt: ONSET + 1000 } };
+
+  test.each(['app', 'front'] as const)('is told as that from %s on, with the advice to restart the caller', async (origin) => {
+    const { cause } = await trace(stack, origin);
+    expect(cause?.summary).toContain('it has been failing since the restart of db, which serves again');
+    expect(cause?.nextStep).toContain('reknit restart app-1');
+    const facts = ['db', 'blog'].map((component, at) => ({
+      ...{ kind: 'change', subject: `${component}-1`, at: ONSET + at },
+      ...say('term.change-restart', { component }),
+    }));
+    expect(accountRows({ rootCause: cause, facts }, NOW).flatMap(({ fact, code }) => (fact ? code : []))).toEqual([
+      'evidence.change',
+      'fact.unblamed',
+    ]);
+  });
+
+  test('replaces the finding that the callee is down', async () => {
+    const down = likely('dependency-down', say('cause.dependency-down', { name: 'db' }), say('fix.dependency-down'));
+    const chain = [{ subject: 'db-1', component: 'db', host: 'a', text: 'it fails', confidence: 'likely' } as const];
+    expect(explainsLess((await trace(stack, 'app')).cause, { ...down, chain })).toBe(false);
+  });
+
+  const crashed = logged("ERROR: Table 'orders' is marked as crashed");
+  test.each<[string, Stack]>([
+    ['the restart came long before it', { db: { startedAt: ONSET - 60_000 } }],
+    ['the caller has been restarted since', { app: { ...stack.app, startedAt: NOW - 3000 } }],
+    ['the error has not come since', { app: { ...FAILS, errors: logged(STUCK, ONSET, ONSET + 1000) } }],
+    ['the callee still fails', { db: { ...stack.db, ...FAILS } }],
+    ['the callee keeps logging an error', { db: { ...stack.db, errors: crashed } }],
+    ['the caller is a proxy', { app: { ...stack.app, isProxy: true } }],
+  ])('is not put down to it if %s', async (_, other) => {
+    const { cause } = await trace({ ...stack, ...other }, 'app');
+    expect(cause?.summary ?? '').not.toContain('restart');
   });
 });

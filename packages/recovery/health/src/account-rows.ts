@@ -2,7 +2,7 @@
 // dashboard can translate them. The base facts come first, and no limit removes them.
 import type { Millis } from '@reknit/base';
 import { codeAndValues, type Said, said, say, type Wording } from '@reknit/base/codes';
-import { firstOfEach, rankOfDifference, templateOf, withoutTimestamp } from '@reknit/diagnosis';
+import { firstOfEach, rankOfDifference, restartedCalleeIn, templateOf, withoutTimestamp } from '@reknit/diagnosis';
 import { describeSpan } from '@reknit/diagnosis/causes';
 import type { BaseFact, CauseEvidence, RootCause } from '@reknit/model';
 import type { Recorded } from './account.js';
@@ -110,7 +110,7 @@ export function sayAbout(fact: BaseFact, now: number, { rootCause, facts = [] }:
   const isTroubled =
     (rootCause ?? fact.isBlamed) !== undefined ||
     facts.some(({ kind, isCalm }) => !['change', 'output', 'unchecked'].includes(kind) && !isCalm);
-  const isLinked = fact.isBlamed || isBlamed(fact, rootCause) || isInError(fact, facts);
+  const isLinked = fact.isBlamed || isBlamed(fact, rootCause) || isRestartAtOnset(fact, rootCause) || isInError(fact, facts);
   return say(isTroubled && !isLinked ? 'fact.unblamed' : 'evidence.change', { change: own, age });
 }
 
@@ -125,6 +125,9 @@ export function isInError({ kind, values }: BaseFact, facts: readonly BaseFact[]
       (quote.some((line) => line.includes(file)) || frames.some((frame) => `/${file}`.endsWith(`/${frame.split(':')[0]}`))),
   );
 }
+
+const isRestartAtOnset = ({ code, values }: BaseFact, cause: RootCause | undefined): boolean =>
+  code === 'term.change-restart' && values?.component === restartedCalleeIn(cause);
 
 const isBlamed = ({ values }: BaseFact, cause: RootCause | undefined): boolean =>
   cause?.change === undefined

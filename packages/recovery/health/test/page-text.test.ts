@@ -383,3 +383,12 @@ test('a program at the end of a chain is not named as the server of its own fail
   const [headline] = linesOf({ rootCause: cause(tls, say('fix.tls-failure'), { name: 'tls-failure', chain }) });
   expect(headline).toMatch(/^shop is down: TLS to a dependency fails/);
 });
+
+test('a callee that is said to serve now is not called degraded', () => {
+  const db = component('db', say('component.fails-callers', { callers: 'shop' }), { state: 'degraded', outage: undefined });
+  const blamed = { kind: 'component', name: 'db' } as const;
+  const sinceWith = (summary: Said) =>
+    rowsOf('since', { effects: [db], rootCause: cause(summary, say('fix.dependency-down'), { blamed }) }).join();
+  expect(sinceWith(say('cause.dependency-down.serves', { name: 'db' }))).not.toContain('degraded');
+  expect(sinceWith(say('cause.dependency-slow', { service: 'db' }))).toContain('db is degraded');
+});

@@ -13,7 +13,15 @@ import { type Coded, codeAndValues, means } from '@reknit/base/codes';
 import { bareMessageIn, messageIn } from '@reknit/diagnosis';
 import type { RootCause } from '@reknit/model';
 import { describeAge, describeChoice, isAboutCondition, namesIn } from '@reknit/model';
-import { type ConditionKind, describeState, isIdOfMachine, isOfMachine, nounOf, reasonIn } from '../conditions/condition.js';
+import {
+  type ConditionKind,
+  describeState,
+  type HealthCondition,
+  isIdOfMachine,
+  isOfMachine,
+  nounOf,
+  reasonIn,
+} from '../conditions/condition.js';
 import { BEHIND_PROXY, type Clause, clausesOf, named, shortTextOf, withRole } from './wording/clauses.js';
 import {
   describeError,
@@ -175,7 +183,7 @@ function rootOfError(clause: Clause, story: Story): Pick<Root, 'root' | 'summary
   const isLost = values === undefined && code !== undefined && quotedErrors(story).length > 0;
   if (isLost || (values?.error !== undefined && restsOnCeasedError(story, story.at))) return { root: { text: summary } };
   const common = { summary, isQuoted: true } as const;
-  if (values?.error === undefined) return { ...common, root: clause };
+  if (values?.error === undefined || code === 'cause.new-error.after-restart') return { ...common, root: clause };
   const error = `${values.error}`;
   if (code === 'cause.new-error.repeated') return { ...common, root: clause, excerpt: { words: error } };
   if (code === 'cause.new-error.rejected')
@@ -209,9 +217,12 @@ function withNamedService(clause: Clause, { chain = [] }: RootCause): Clause {
   return { ...clause, ...renamed, text: shortTextOf(renamed) ?? clause.text, names: [] };
 }
 
-function sinceOf({ at, since, lead, origin, effects = [], clauses, kind }: Story): string | undefined {
+function sinceOf({ at, since, lead, origin, effects = [], clauses, kind, rootCause }: Story): string | undefined {
   if (kind === 'notice') return undefined;
-  const others = effects.filter((each) => each !== origin && each !== lead && each.state !== 'ok');
+  // A callee that is back still counts as degraded until its callers have been examined again, so that they keep one page.
+  const isBack = ({ code, name }: HealthCondition): boolean =>
+    code === 'component.fails-callers' && rootCause?.code === 'cause.dependency-down.serves' && rootCause.blamed?.name === name;
+  const others = effects.filter((each) => each !== origin && each !== lead && each.state !== 'ok' && !isBack(each));
   const alike = [...Map.groupBy(others, ({ state }) => state)].map(([state, all]) => {
     const nouns = all.map(nounOf);
     const listed = nouns.length > 4 ? `${nouns.slice(0, 3).join(', ')} and ${nouns.length - 3} more` : nouns.join(', ');

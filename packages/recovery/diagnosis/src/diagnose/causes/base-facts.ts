@@ -3,10 +3,12 @@ import { cleaned, type Message, type Said, say } from '@reknit/base/codes';
 import type { BaseFact } from '@reknit/model';
 import { type RecentChange, SUSPECTED_MS } from '@reknit/model';
 import { isSlowerThanUsual } from './catalogue/network.js';
-import { describeProcess, describeSpan } from './cause-entry.js';
+import { CURRENT_MS, describeProcess, describeSpan, isSilent } from './cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError } from './facts.js';
 import { presentableLine } from './find-root-cause.js';
+import { errorBlocksIn, mostTellingOf } from './log/error-blocks.js';
 import { SERVER_ERROR } from './log/lines.js';
+import type { NewLine } from './log/new-lines.js';
 import { hasCeased, isNews, wasOutlived } from './log/relevance.js';
 import { differencesIn } from './picture/differences.js';
 import { blockersAmong, isBlocked } from './sessions.js';
@@ -51,8 +53,17 @@ const weightOf = ({ severity, headline }: LoggedError): number =>
 const repeatsProbe = ({ source, headline, requests = [] }: LoggedError, { probe }: CauseFacts): boolean =>
   source === 'probe' || (headline.startsWith(SERVER_ERROR) && requests.every((path) => path === probe?.path));
 
+/** The reason for a failed start counts as an error, whatever level the program has given it. */
+function withMostTellingFirst(errors: readonly LoggedError[], { state, failedAtStart }: CauseFacts): readonly LoggedError[] {
+  const telling = state === 'exited' && failedAtStart ? mostTellingOf(errors) : undefined;
+  return telling === undefined ? errors : [{ ...telling, severity: 'error' }, ...errors.filter((each) => each !== telling)];
+}
+
 function errorsIn(facts: CauseFacts): readonly Found[] {
-  const news = facts.errors.filter((error) => !repeatsProbe(error, facts) && isNews(error, facts));
+  const news = withMostTellingFirst(
+    facts.errors.filter((error) => !repeatsProbe(error, facts) && isNews(error, facts)),
+    facts,
+  );
   const rankOf = (error: LoggedError): number => 3 * Number(hasCeased(error, facts)) + weightOf(error);
   const errors = news
     .filter(({ severity }) => severity !== 'remark')
@@ -74,9 +85,15 @@ function errorsIn(facts: CauseFacts): readonly Found[] {
 
 /** A program that hangs writes nothing new, but its last line tells what it was doing. */
 function lastLineIn(facts: CauseFacts): readonly Found[] {
-  if (facts.lastLine === undefined || isInOrder(facts)) return [];
+  if (facts.lastLine === undefined || isInOrder(facts) || isOfEarlierFailure(facts.lastLine, facts)) return [];
   return [{ kind: 'output', at: facts.lastLine.lastAt, ...say('fact.older-line'), quote: [facts.lastLine.line], isCalm: true }];
 }
+
+/** The program has served well since this error, and still answers. A warning may be about a setting, which lasts. */
+const isOfEarlierFailure = ({ line, lastAt }: NewLine, facts: CauseFacts): boolean =>
+  !isSilent(facts) &&
+  (facts.wellUntil ?? 0) > lastAt + CURRENT_MS &&
+  errorBlocksIn([line]).some(({ severity }) => severity !== 'remark');
 
 function ofError(error: LoggedError, facts: CauseFacts): Found {
   const { severity, headline, lines, details = [], frames, request, requests = request === undefined ? [] : [request] } = error;

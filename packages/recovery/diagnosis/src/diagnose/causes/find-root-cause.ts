@@ -27,6 +27,7 @@ import {
 } from './cause-entry.js';
 import { ENTRIES } from './entries.js';
 import type { CauseFacts, LoggedError } from './facts.js';
+import { SERVER_ERROR } from './log/lines.js';
 import { addressesIn } from './log/mentions.js';
 import { asSeenByWriter, isRelayed } from './log/relayed.js';
 import { wasSurvived, withRelevantErrors } from './log/relevance.js';
@@ -230,12 +231,24 @@ function inViewOf(all: readonly Candidate[], candidate: Candidate, facts: CauseF
   return isDoubtful ? { ...candidate, finding: { ...finding, support: 'said' } } : candidate;
 }
 
+/** It has ceased, and another error keeps coming. A status in an access log is only the symptom. */
+const hasGivenWay = ({ source, lastAt }: LoggedError, { errors }: CauseFacts): boolean =>
+  source === 'log' &&
+  errors.some(
+    (other) =>
+      other.severity !== 'remark' &&
+      other.count >= 3 &&
+      other.lastAt > lastAt + CURRENT_MS &&
+      !other.headline.startsWith(SERVER_ERROR),
+  );
+
 /** An error counts for less if it is a warning, if it has ceased while others go on, or if the program ended with another one. */
 function rankOf({ entry, finding, error }: Candidate, facts: CauseFacts): number {
   const { errors, state } = facts;
   const rank = RANKS[finding.support];
   if (error === undefined || finding.support === 'confirmed') return rank;
   if (wasTolerated(error, facts) || wasSurvived(error, facts)) return RANKS.guessed - (entry === newError ? 2 : 1);
+  if (entry.location === 'dependency' && finding.support !== 'observed' && hasGivenWay(error, facts)) return RANKS.guessed - 1;
   const isOutlived = errors.some((other) =>
     state === 'exited'
       ? other.severity === 'trace' && other.linesAfter < error.linesAfter

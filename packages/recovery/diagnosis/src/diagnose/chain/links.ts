@@ -39,7 +39,15 @@ export const isInServersWords = (cause: RootCause | undefined): boolean =>
 const isUndecided = ({ chain }: RootCause): boolean =>
   ['cause.refuses-callers', 'cause.network-fault.between'].includes(chain?.at(-1)?.code ?? '');
 
+/** Returns the callee with whose restart the failure has begun, and which serves again. */
+export function restartedCalleeIn(cause: RootCause | undefined): string | undefined {
+  const { code, values } = cause?.chain?.at(-1) ?? cause ?? {};
+  return code === 'cause.new-error.after-restart' ? `${values?.callee}` : undefined;
+}
+
 export function explainsLess(cause: RootCause | undefined, known: RootCause): boolean {
+  // The callee was down a moment ago, which is no longer the cause.
+  if (restartedCalleeIn(cause) !== undefined && known.name === 'dependency-down') return false;
   if (cause?.name === known.name && isUndecided(cause) !== isUndecided(known)) return isUndecided(cause);
   if (isSpecific(known) !== isSpecific(cause)) return isSpecific(known);
   if ((cause?.change === undefined) !== (known.change === undefined) && (cause?.name === known.name || !isSpecific(known)))

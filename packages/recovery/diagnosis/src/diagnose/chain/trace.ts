@@ -28,6 +28,7 @@ import {
   type Witness,
 } from './links.js';
 import { failedRequestsOf, rejectedStatementsOf, repeatedLineOf } from './repeated-errors.js';
+import { afterRestartOf } from './restarted-callee.js';
 import { mayFollowChange, reachOf, type Scene, suspectsIn } from './suspects.js';
 import type { Lead, Place, Question, Testimony } from './testimony.js';
 
@@ -191,6 +192,10 @@ class Trace {
     });
     const branches = (await Promise.all(heard)).flat();
     const deeper = branches.flatMap(({ paths }) => paths).sort((a, b) => rankOf(b) - rankOf(a));
+    const [outlived] = branches.flatMap(({ link }) =>
+      deeper.every((path) => rootOf(path) === link.callee) ? (afterRestartOf(link, this.#agoMs) ?? []) : [],
+    );
+    if (outlived !== undefined) return [{ witnesses: trail, cause: outlived, teller: caller, isFirm: true }];
     if (deeper.length > 0) return deeper.slice(0, BRANCHES_MAX);
     const unlinked = await this.#pathToUnseenDatabase(trail);
     if (unlinked !== undefined) return [unlinked];

@@ -13,6 +13,7 @@ export const SHORT_TEXTS: Terms = {
   'agent.kept-fork': '{path} may hold acknowledged writes that the store lacks, because member {member} had another history',
   'cause.disk-full': 'the disk of {mount} is full',
   'cause.disk-full.nearly': 'the disk of {mount} is full or nearly so',
+  'cause.new-error.after-restart': 'it has been failing since the restart of {callee}, which serves again',
   'cause.refuses-callers': 'it logs that {cause}',
   'detected.suspicion': '{symptom}',
   'detector.no-disk': 'a detector cannot measure the disk of {path}',

@@ -409,10 +409,13 @@ export const newError: CauseEntry = {
   texts: {
     'cause.new-error': 'a new error: {error}',
     'cause.new-error.after-change': 'a new error since {changed} was changed: {error}',
+    'cause.new-error.after-restart': 'it has been failing since the restart of {callee}, which serves again: {error}',
     'cause.new-error.rejected': '{service} rejects its statements: {error}',
     'cause.new-error.repeated': 'it fails the requests of {caller}: {error}',
     'cause.new-error.unknown': 'it logs a new error: {error}',
     'fix.new-error': 'read the whole error, and what came before it, with  reknit logs',
+    'fix.new-error.after-restart':
+      'run  reknit restart {subject}  so that it connects anew; if that does not help, read  reknit logs {subject}',
     'fix.new-error.after-change': 'check whether the change of {changed} explains it; read the whole error with  reknit logs',
   },
 };

@@ -19,7 +19,7 @@ import {
 } from '../cause-entry.js';
 import type { CauseFacts, DependencyFacts, LoggedError } from '../facts.js';
 import { addressesIn, hostNameIn, hostOf, portOf, socketsIn } from '../log/mentions.js';
-import { isMisdirected } from '../log/relevance.js';
+import { isMisdirected, NO_SOCKET } from '../log/relevance.js';
 import { movedNamesIn } from '../picture/differences.js';
 import { describeWait, isAwaited, stalledServer, TIMEOUT } from '../waiting.js';
 import { isBug } from './deployment.js';
@@ -225,7 +225,6 @@ export const ANSWERS_BADLY: RegExp =
 const GOT_WEB_PAGE =
   /unexpected (?:token|character) \(?'?<|invalid character '<'|(?:json|pars|decod).{0,120}<(?:!doctype|html)\b/i;
 
-const NO_SOCKET = /(?:\.sock|\.s\.PGSQL).{0,40}(?:no such file|ENOENT|\(2\))/;
 const OF_CALL = anyOf(UNREACHABLE, BROKEN, ANSWERS_BADLY, GOT_WEB_PAGE);
 
 const isDown = ({ state }: DependencyFacts): boolean => state === 'down' || state === 'failing';

@@ -44,7 +44,7 @@ const CHAINED = /^(?:During handling of the above|The above exception was)/;
 const CONTINUED = /^(?:\s|[}\]]+,?$|Caused by:|\[signal |Emitted 'error' event|Require stack:|- \/|Stack trace:|>>> |Node\.js v)/;
 /** PostgreSQL and its drivers add these to a message, on lines of their own or as properties. */
 const DETAIL =
-  /(?:^|[\]\d] )((?:DETAIL|HINT|LINE \d+): .*)|^\s+((?:detail|hint|reason|sqlMessage|status|statusCode): (?!undefined|null).*)/;
+  /(?:^|[\]\d] )((?:DETAIL|HINT|LINE \d+|CONTEXT(?=: +line \d+ of configuration file)): .*)|^\s+((?:detail|hint|reason|sqlMessage|status|statusCode): (?!undefined|null).*)/;
 /** A type without a message, or a line that announces the next. */
 const UNFINISHED = /^[\w.\\]{0,100}(?:Error|Exception)$|:$/;
 const THROWN = /(?:Error|Exception)(?: \[\w{1,60}\])?(?:: |$)/;
@@ -200,6 +200,22 @@ const FINAL_LINES = 20;
 /** Errors and remarks are counted apart, or a client that is turned away would push out the remark that tells why. */
 const FINAL_BLOCKS = 5;
 
+const LINE_OF_FILE = /\bline:? \d|\.(?:conf|cnf|cfg|ini|toml|ya?ml|json):\d/i;
+const REFUSED_PATH = /permission denied|not permitted|no such file|no space left|read-only file|(?:not|is) a directory/i;
+
+/**
+ * A program that cannot start logs the reason, and then each part that fails in turn. Returns the error that says where to look:
+ * a line of a file, or else a path and what the system has said about it. A stack trace needs no such choice.
+ */
+export function mostTellingOf<Block extends ErrorBlock>(latestFirst: readonly Block[]): Block | undefined {
+  if (latestFirst.some(({ severity }) => severity === 'trace')) return undefined;
+  const own = latestFirst.filter(({ headline, request }) => request === undefined && !WARNS.test(headline.slice(0, 80)));
+  return (
+    own.find(({ lines, details = [] }) => [...lines, ...details].some((line) => LINE_OF_FILE.test(line))) ??
+    own.find(({ severity, headline }) => severity === 'error' && /[\s'"‘(]\/\w/.test(headline) && REFUSED_PATH.test(headline))
+  );
+}
+
 /** Returns the errors that may explain an exit, the last one first. The last lines count even if they look harmless. */
 export function finalErrorsIn(output: readonly string[]): readonly ErrorBlock[] {
   const blocks = errorBlocksIn(output).filter(({ linesAfter }) => linesAfter <= FINAL_LINES);
@@ -213,7 +229,7 @@ export function finalErrorsIn(output: readonly string[]): readonly ErrorBlock[] 
     .map((line, linesAfter): ErrorBlock => ({ headline: line, lines: [line], severity: 'remark', linesAfter }));
   const lastOf = (isRemark: boolean): readonly ErrorBlock[] =>
     blocks.filter(({ severity }) => (severity === 'remark') === isRemark).slice(-FINAL_BLOCKS);
-  const kept = new Set([...lastOf(true), ...lastOf(false)]);
+  const kept = new Set([...lastOf(true), ...lastOf(false), mostTellingOf(blocks.toReversed())]);
   return [...blocks.filter((block) => kept.has(block)).reverse(), ...plain.filter(({ headline }) => headline !== '')];
 }
 

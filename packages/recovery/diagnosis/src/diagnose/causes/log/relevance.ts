@@ -1,6 +1,6 @@
 // Decides which lines of a log are evidence at all. A word counts only in a line that reports an error of this failure.
 import type { Millis } from '@reknit/base';
-import { CURRENT_MS } from '../cause-entry.js';
+import { anyOf, CURRENT_MS, pathsOf } from '../cause-entry.js';
 import type { CauseFacts, LoggedError } from '../facts.js';
 import { addressesIn, canonicalAddress, socketsIn } from './mentions.js';
 
@@ -15,7 +15,13 @@ const ROUTINE =
 const OF_ROLES =
   /\b(?:master|primary|replica|replication|p?sync|walreceiver|WAL stream)\b|administrator command|system is (?:starting up|shutting down)/i;
 const OF_CONNECTION = /connect|socket|reset by|hang up|closed|administrator command|system is /i;
-const REFUSED = /ECONNRE(?:FUSED|SET)|connection ?(?:refused|reset)|socket hang up|closed (?:the )?connection/i;
+/** A server removes its Unix socket when it stops, so its callers miss a file instead of being refused. */
+export const NO_SOCKET: RegExp = /(?:\.sock|\.s\.PGSQL).{0,40}(?:no such file|ENOENT|\(2\))/;
+/** A caller logs these while its callee is away. */
+const REFUSED = anyOf(
+  /ECONNRE(?:FUSED|SET)|connection ?(?:refused|reset)|socket hang up|closed (?:the )?connection|connect ENOENT|no live upstreams/,
+  NO_SOCKET,
+);
 /** Two readings of a log may split the errors of one request. */
 const CEASED_MS: Millis = 2000;
 
@@ -42,12 +48,16 @@ export const isMisdirected = (error: LoggedError, { picture }: CauseFacts): bool
     return taker === undefined && (named.length === 0 || named.includes(canonicalAddress(asked)));
   }) === true;
 
+/** The socket that this error names is still gone. */
+const missesSocket = (error: LoggedError, facts: CauseFacts): boolean =>
+  pathsOf(error, facts).some(({ named, exists }) => !exists && socketsIn(error).includes(named));
+
 /** A callee was away for a moment, as for a deploy, and the program has been failing with another error since. */
 export function isOvertaken(error: LoggedError, facts: CauseFacts): boolean {
   const { errors, peers, dependencies } = facts;
   const isRefusal = ({ lines }: LoggedError): boolean => lines.some((line) => REFUSED.test(line));
   if (error.source !== 'log' || !isRefusal(error) || isMisdirected(error, facts)) return false;
-  if (peers.some(({ reach = 'accepted' }) => reach !== 'accepted')) return false;
+  if (peers.some(({ reach = 'accepted' }) => reach !== 'accepted') || missesSocket(error, facts)) return false;
   if (dependencies.some(({ state }) => state === 'down' || state === 'failing')) return false;
   if (passesAnswerOn(facts) && facts.at - error.lastAt > CEASED_MS) return true;
   return errors.some(
@@ -85,6 +95,7 @@ export function hasCeased(error: LoggedError, facts: CauseFacts): boolean {
   if (error.source !== 'log' || at - error.lastAt <= CEASED_MS) return false;
   const isAnswered =
     peers.length > 0 &&
+    !missesSocket(error, facts) &&
     peers.every(({ reach = 'accepted' }) => reach === 'accepted') &&
     dependencies.every((each) => each.state !== 'down');
   if (isAnswered && !isMisdirected(error, facts) && error.lines.some((line) => REFUSED.test(line))) return true;
