@@ -321,6 +321,12 @@ describe('a failure that begins with the restart of a callee', () => {
     ]);
   });
 
+  test('is not put down to what the callee has logged at its stop', async () => {
+    const stop = logged('shop@shop FATAL:  terminating connection due to administrator command', NOW - 3000, NOW - 1000);
+    const { cause } = await trace({ ...stack, db: { startedAt: NOW - 3000, errors: stop } }, 'app');
+    expect(cause?.code).toBe('cause.new-error.after-restart');
+  });
+
   test('replaces the finding that the callee is down', async () => {
     const down = likely('dependency-down', say('cause.dependency-down', { name: 'db' }), say('fix.dependency-down'));
     const chain = [{ subject: 'db-1', component: 'db', host: 'a', text: 'it fails', confidence: 'likely' } as const];

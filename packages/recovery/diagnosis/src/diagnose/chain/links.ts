@@ -46,8 +46,8 @@ export function restartedCalleeIn(cause: RootCause | undefined): string | undefi
 }
 
 export function explainsLess(cause: RootCause | undefined, known: RootCause): boolean {
-  // The callee was down a moment ago, which is no longer the cause.
-  if (restartedCalleeIn(cause) !== undefined && known.name === 'dependency-down') return false;
+  // What the callee has shown during its restart is over.
+  if (restartedCalleeIn(cause) !== undefined && known.change === undefined && !isSpecific(known)) return false;
   if (cause?.name === known.name && isUndecided(cause) !== isUndecided(known)) return isUndecided(cause);
   if (isSpecific(known) !== isSpecific(cause)) return isSpecific(known);
   if ((cause?.change === undefined) !== (known.change === undefined) && (cause?.name === known.name || !isSpecific(known)))

@@ -34,6 +34,14 @@ function isCommentary({ headline, severity, source }: LoggedError): boolean {
 const isRoutine = ({ headline, severity, source, count, linesAfter }: LoggedError, { state }: CauseFacts): boolean =>
   source === 'log' && severity !== 'trace' && count < 3 && !(state === 'exited' && linesAfter <= 1) && ROUTINE.test(headline);
 
+/** PostgreSQL logs this for each session when it is stopped. The log is read a little after the next process has started. */
+const isOfLastStop = ({ headline, source, lastAt }: LoggedError, { state, caller, startedAt = 0 }: CauseFacts): boolean =>
+  source === 'log' &&
+  state !== 'exited' &&
+  caller !== undefined &&
+  lastAt < startedAt + CURRENT_MS &&
+  /FATAL: {2}terminating connection due to administrator command/.test(headline);
+
 export const isOwnDoing = ({ headline }: LoggedError, { isDatabase = false }: CauseFacts): boolean =>
   isDatabase && OF_ROLES.test(headline) && OF_CONNECTION.test(headline);
 
@@ -68,7 +76,7 @@ export function isOvertaken(error: LoggedError, facts: CauseFacts): boolean {
 export const withRelevantErrors = (facts: CauseFacts): CauseFacts => ({
   ...facts,
   errors: facts.errors.filter(
-    (error) => ![isCommentary, isRoutine, isOwnDoing, isOvertaken].some((holds) => holds(error, facts)),
+    (error) => ![isCommentary, isRoutine, isOfLastStop, isOwnDoing, isOvertaken].some((holds) => holds(error, facts)),
   ),
 });
 
@@ -82,7 +90,7 @@ export function wasSurvived({ source, lastAt }: LoggedError, { state, probe, uns
 
 /** True if a person who reads the log would count it to this failure. */
 export const isNews = (error: LoggedError, facts: CauseFacts): boolean =>
-  ![isCommentary, isRoutine, isOwnDoing].some((holds) => holds(error, facts));
+  ![isCommentary, isRoutine, isOfLastStop, isOwnDoing].some((holds) => holds(error, facts));
 
 /** The program passed its probes after this error, so it did not exit with it. */
 export const wasOutlived = ({ readAt, linesAfter }: LoggedError, { state, wellUntil = 0 }: CauseFacts): boolean =>
