@@ -19,7 +19,7 @@ it('notices with the suggested probes and user that PostgreSQL and Redis take no
   await machine.write('/srv/user.sql', sql);
   await machine.run(`su postgres -c 'psql -v ON_ERROR_STOP=1 -f /srv/user.sql'
     mkdir -p /etc/reknit; (umask 077; echo sesame >/etc/reknit/postgresql.password)
-    sed -e 's/# detect/detect/' -e '/redis:/s/, password: {[^}]*}//' seen.yaml >reknit.yaml; reknit up -d`);
+    sed -e 's/# detect/detect/' -e '/redis:/s/, password: {[^}]*}//' seen.yaml >reknit.yaml; reknit up -d -f reknit.yaml`);
   await vi.waitFor(() => machine.run('reknit status'), SOON);
   await machine.run(`su postgres -c "psql -c 'alter system set default_transaction_read_only = on' -c 'select pg_reload_conf()'"
     redis-cli config set min-replicas-to-write 1`);
