@@ -3,7 +3,6 @@
 import { posix } from 'node:path';
 import { parseJson, shellWord } from '@reknit/base';
 import { subjectsOf } from '@reknit/config';
-import { schedulesDirectory } from '@reknit/host/agent';
 import { decodeYaml } from '@reknit/host/components';
 import type { ProcessComponent } from '@reknit/kinds';
 import type { KeptFiles } from '@reknit/model';
@@ -11,6 +10,7 @@ import { grownMarkIn, type Launch } from '../cluster/deployment/growth-record.js
 import { OF_THE_AGENT } from '../cluster/orders/exec.js';
 import { invalidError } from '../common/operation-error.js';
 import { UNIT } from '../install/fleet-folder.js';
+import { HostError } from '../install/host-error.js';
 import { HOMES } from '../install/host-paths.js';
 import { type Ended, failureOf } from '../install/ssh.js';
 import { backupFoldersIn, type ReadOrigin, readOrigin } from './declaration.js';
@@ -22,8 +22,6 @@ const retired = (path: string): string => `${path}.before-growing`;
 const NODE = `${HOMES.current}/node/bin/node`;
 
 /** The agent keeps the `RoleMemory` of a database's instance in this file. */
-export const scheduleFileIn = (dataDir: string, job: string): string => posix.join(schedulesDirectory(dataDir), `${job}.json`);
-
 export const roleFileIn = (dataDir: string, component: string, peer: string): string =>
   posix.join(dataDir, 'components', `${component}.${peer}.role.json`);
 
@@ -125,16 +123,22 @@ export class SingleMachine {
     await this.#host.shell.run(`write ${file}`, this.#asOwner([NODE, '-e', NOTE_GIVEN_BACK, file, dataset]));
   }
 
-  /** Returns its record of the due times that have had their run, if it has one. */
-  async readSchedule(job: string): Promise<string | undefined> {
-    const { code, output } = await this.#host.shell.attempt(this.#asOwner(['cat', scheduleFileIn(this.dataDir, job)]));
+  /** Returns undefined if its owner cannot read this file. */
+  async read(file: string): Promise<string | undefined> {
+    const { code, output } = await this.#host.shell.attempt(this.#asOwner(['cat', file]));
     return code === 0 ? output : undefined;
   }
 
-  /** Lets the job count its due times from the next start. @throws OperationError */
-  async forgetSchedule(job: string): Promise<void> {
-    const file = scheduleFileIn(this.dataDir, job);
-    await this.#host.shell.run(`remove ${file}`, this.#asOwner(['rm', '-f', file]));
+  /** Replaces a file of its agent, which must be stopped. @throws OperationError */
+  async write(file: string, text: string): Promise<void> {
+    const script = 'mkdir -p "$(dirname "$0")" && cat > "$0.next" && sync "$0.next" && mv -T "$0.next" "$0"';
+    const ended = await this.#host.shell.attempt(this.#asOwner(['sh', '-c', script, file], '077'), { input: text });
+    if (ended.code !== 0)
+      throw new HostError(
+        this.#host.name,
+        `cannot write ${file}: ${failureOf(ended)}`,
+        'run  reknit grow  again when that is resolved',
+      );
   }
 
   /** Gives the file its name back. @throws OperationError */

@@ -1,13 +1,12 @@
 // The part of `reknit grow` that runs on the growing machine: all that lies between the stop of its own deployment and the moment at which
 // one side serves again. It outlives the operator's connection, and the fleet's unit continues it after a kill or a reboot. Its caller holds
 // `LOCKS.takeover`, so only one run writes the record.
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseJson } from '@reknit/base';
-import { runsDirectory } from '@reknit/host/agent';
+import { hostsOf } from '@reknit/host/agent';
 import { parseReknitFile, type ReknitFile, readReknitText } from '@reknit/host/components';
-import { RunBook } from '@reknit/model';
-import { createNodeDisk, replaceNodeFile } from '@reknit/runtime/node';
+import { replaceNodeFile } from '@reknit/runtime/node';
 import * as v from 'valibot';
 import { applyReadFile, type ChangeOptions, type ChangeResult, readDeployedFile } from '../cluster/deploy/apply.js';
 import { failureOfChange } from '../cluster/deploy/rollout-client.js';
@@ -26,12 +25,13 @@ import { sleep, uptimeMs } from '../common/sleep.js';
 import { withDeclarationOf, YAML } from '../install/fleet-folder.js';
 import { stagedName } from '../install/remote-host.js';
 import { failureOf } from '../install/ssh.js';
+import { carryJobsIn, carryRecordsBack, carryRunsBack } from './carried-jobs.js';
 import { databasesOf, withOriginFirst, withoutReplicas, withoutSoaks } from './declaration.js';
 import { withoutComponents } from './fleet.js';
 import { FleetWatch } from './fleet-watch.js';
 import { localShell } from './local-shell.js';
 import { type FleetView, nextStep, type Step } from './next-step.js';
-import { roleFileIn, SingleMachine, scheduleFileIn } from './single-machine.js';
+import { roleFileIn, SingleMachine } from './single-machine.js';
 
 /** Replaces the record, or removes it, if that still has the stage which the operator's command has seen. */
 const ORDER = v.object({ from: v.optional(GROWTH_RECORD.entries.stage), record: v.optional(GROWTH_RECORD) });
@@ -184,7 +184,7 @@ class Takeover {
     const { origin } = this.#single;
     const text = withoutSoaks(this.#grown, withOriginFirst(origin, this.#grown, withoutReplicas(origin, this.#record.text)));
     try {
-      await this.#carrySchedules();
+      await carryJobsIn(this.#single, this.#dataDir);
       const result = await this.#apply(withDeclarationOf(text, this.#installedText));
       this.#failure = failureOfChange({ kind: 'apply' }, { ...result, behind: [] });
     } catch (error) {
@@ -194,22 +194,9 @@ class Takeover {
     }
   }
 
-  get #scheduledJobs(): readonly string[] {
-    return this.#single.origin.file.components.flatMap(({ name, schedule }) => (schedule === undefined ? [] : name));
-  }
-
-  /** The fleet then makes up a run that is due during the takeover, and repeats none. */
-  async #carrySchedules(): Promise<void> {
-    for (const job of this.#scheduledJobs) {
-      const [file, text] = [scheduleFileIn(this.#dataDir, job), await this.#single.readSchedule(job)];
-      if (text === undefined || existsSync(file)) continue;
-      mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-      replaceNodeFile(file, text);
-    }
-  }
-
   async #empty(): Promise<void> {
     const confirm = this.#grown.components.map(({ name }) => name);
+    await carryRecordsBack(this.#single, this.#dataDir);
     const why = await this.#apply(withoutComponents(this.#installedText), confirm).then(
       (result) => failureOfChange({ kind: 'apply' }, { ...result, behind: [] }),
       reasonOf,
@@ -242,9 +229,12 @@ class Takeover {
       // A takeover may fail before the fleet has adopted the data.
       if (typeof dataset === 'string') await this.#single.accept(database, dataset);
     }
-    // The machine would make up the runs that the fleet has made meanwhile.
-    const book = new RunBook(createNodeDisk(), runsDirectory(this.#dataDir));
-    for (const job of this.#scheduledJobs) if (book.list(job).length > 0) await this.#single.forgetSchedule(job);
+    const shared = this.#record.isAlone ? [] : this.#grown.components.filter((each) => hostsOf(each).length > 1);
+    await carryRunsBack(
+      this.#single,
+      this.#dataDir,
+      shared.map(({ name }) => name),
+    );
     await this.#single.reinstate();
     this.#single = await openMachine(this.#record);
   }

@@ -80,6 +80,11 @@ export class RunBook {
     if (at >= 0) this.#keep(component, runs.with(at, { ...runs[at]!, ...end, log }));
   }
 
+  /** Keeps the job's file, and reads it again when it is next needed. `reknit grow` may replace it meanwhile. */
+  close(component: string): void {
+    this.#runs.delete(component);
+  }
+
   /** Call it when a job is no longer declared. */
   forget(component: string): void {
     this.#runs.delete(component);

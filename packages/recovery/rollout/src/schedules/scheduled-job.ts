@@ -138,6 +138,7 @@ export class ScheduledJob {
   forget(): void {
     this.end();
     this.#ledger.remove();
+    this.#ports.book.close(this.#declared.name);
   }
 
   async #stop(own: OwnRun, problem: Said | undefined): Promise<void> {
