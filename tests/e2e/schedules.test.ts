@@ -24,6 +24,8 @@ test('the run of a lost host is paged, and the job goes on elsewhere without an 
   const { host: lost, dueAt } = (await runsSeenBy('a')).at(-1)!;
   const survivor = lost === 'b' ? 'c' : 'b';
   expectFailure(await fleet.on(survivor, 'job run report'), 1, new RegExp(`has been running on ${lost}`));
+  fleet.environment = { ...fleet.environment, REKNIT_DATA: lost };
+  expectFailure(await fleet.command('upgrade', '--check'), 1, /do not restart host \w yet; the job report is running there/);
 
   await fleet.lose(lost);
   await expect.poll(() => pagesOf(fleet), PATIENCE).toEqual([expect.stringContaining(`host ${lost} was lost during its run`)]);

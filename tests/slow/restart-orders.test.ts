@@ -1,8 +1,9 @@
 // Restarts and the runs of jobs are orders beside the deploys. Production agents carry them out in virtual time.
 import { readFileSync, writeFileSync } from 'node:fs';
+import { newestLevel } from '@reknit/base';
 import { isUnderWay } from '@reknit/host/agent';
 import { RunBook } from '@reknit/model';
-import { cancelRollout, listRevisions, rollBack } from '@reknit/operations/apply';
+import { cancelRollout, listRevisions, restartComponent, rollBack } from '@reknit/operations/apply';
 import { askAgent } from '@reknit/operations/cluster';
 import { describe, expect, test } from 'vitest';
 import { inFleet, migrated, type VirtualFleet, web } from '../support/virtual-fleet.js';
@@ -140,6 +141,25 @@ describe.each([
       expect(fleet.rolloutsOf('a')).toMatchObject([{ revision: 2, by: request.by }]);
     }));
 });
+
+test('a restart of all hosts or of one is a revision until the upgrade from 0.7.0 is finished', () =>
+  inFleet(
+    web('v1'),
+    async (fleet) => {
+      const { world } = fleet;
+      const restartTwice = async (): Promise<unknown> => [
+        await phaseOf(fleet.restart('web')),
+        await phaseOf(world.runOn('b', () => restartComponent(world.pathOf('b'), 'web', OPERATOR))),
+        fleet.revisions,
+        HOSTS.map((host) => historyOf(fleet, host).restarts?.length ?? 0),
+      ];
+      expect(await restartTwice()).toEqual(['applied', 'applied', [2, 3, 2], [0, 0, 0]]);
+      await fleet.setLevel(newestLevel());
+      await world.wait(30_000);
+      expect(await restartTwice()).toEqual(['applied', 'applied', [2, 3, 2], [1, 2, 1]]);
+    },
+    { isUpgrading: true },
+  ));
 
 test('a host that has missed the end of a restart learns of it when it returns', () =>
   inFleet(web('v1'), async (fleet) => {

@@ -1,11 +1,9 @@
 // Scheduled jobs beside deploys, pauses and upgrades, with production agents in virtual time.
-import { FLOOR_LEVEL } from '@reknit/base';
-import { LEVEL_KEY } from '@reknit/model';
 import { rollBack } from '@reknit/operations/apply';
-import { askAgent } from '@reknit/operations/cluster';
+import { askAgent, whyAgentStopLoses } from '@reknit/operations/cluster';
 import { startInstances, stopInstances } from '@reknit/operations/stop-start';
 import { expect, test } from 'vitest';
-import { inFleet, VirtualFleet, web } from '../support/virtual-fleet.js';
+import { inFleet, type VirtualFleet, web } from '../support/virtual-fleet.js';
 import { OPERATOR } from '../truth/virtual/commands.js';
 import { HOSTS, JOB } from '../truth/world.js';
 
@@ -78,20 +76,28 @@ test('a run waits for its dependency', () =>
     await fleet.until(() => runs.length > 0);
   }));
 
-test('a fleet that may still have agents of 0.7.0 refuses a schedule, whichever host it is for', async () => {
-  const fleet = new VirtualFleet({});
-  const { world } = fleet;
-  const scenario = async (): Promise<void> => {
-    // The store elects its leader first.
+test('a fleet that may still have agents of 0.7.0 refuses a schedule, whichever host it is for', () =>
+  inFleet(
+    web('v1'),
+    (fleet) => expect(fleet.apply(release('v1', '@daily', { hosts: ['c'] }))).rejects.toThrow('reknit upgrade finish'),
+    { isUpgrading: true },
+  ));
+
+test('an upgrade may restart every agent but that of a run', () =>
+  inFleet(release('v1', '0 0 29 2 *'), async ({ world }) => {
+    const objections = async (): Promise<readonly (string | undefined)[]> => {
+      const { conditions } = await world.status('a');
+      return HOSTS.map((host) => whyAgentStopLoses(host, conditions));
+    };
+    world.machineOn('b').jobMs = 30_000;
+    await world.runOn('b', () =>
+      askAgent(undefined, JOB, (agent) => agent.call('run', { component: JOB, by: 'ada', force: false })),
+    );
     await world.wait(5000);
-    await world.client.kv.put({ key: `truth/${LEVEL_KEY}`, value: `${FLOOR_LEVEL}` });
-    fleet.write('reknit.yaml', web('v1'));
-    await world.start();
-    await fleet.settled();
-    await expect(fleet.apply(release('v1', '@daily', { hosts: ['c'] }))).rejects.toThrow('reknit upgrade finish');
-  };
-  await world.time.during(scenario()).finally(() => world.time.during(world.close()));
-});
+    expect(await objections()).toEqual([undefined, expect.stringContaining(`the job ${JOB} is running there`), undefined]);
+    await world.wait(30_000);
+    expect(await objections()).toEqual([undefined, undefined, undefined]);
+  }));
 
 test('the incident of a job ends when the job is removed', () =>
   inFleet(release('v1', undefined, { schedule: { cron: '*/10 * * * * *', catchUp: '0s' } }), async (fleet) => {

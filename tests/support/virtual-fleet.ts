@@ -1,7 +1,9 @@
 // One to three production agents in virtual time, for the tests of rollouts. Each host starts from the first file, and later
 // versions reach it only as revisions.
 import { readFileSync, writeFileSync } from 'node:fs';
+import { FLOOR_LEVEL } from '@reknit/base';
 import { isUnderWay, type Rollout, restartsIn } from '@reknit/host/agent';
+import { LEVEL_KEY } from '@reknit/model';
 import { applyFile, type ChangeOptions, type ChangeResult, restartComponent } from '@reknit/operations/apply';
 import { askAgent, readAgentConfig } from '@reknit/operations/cluster';
 import { OPERATOR } from '../truth/virtual/commands.js';
@@ -90,6 +92,11 @@ export class VirtualFleet {
     return this.run((options) => restartComponent(this.world.pathOf(on), component, options), on);
   }
 
+  /** As `reknit upgrade finish` does. */
+  async setLevel(level: number): Promise<void> {
+    await this.world.client.kv.put({ key: `truth/${LEVEL_KEY}`, value: `${level}` });
+  }
+
   configOf(host: Host) {
     return readAgentConfig(this.world.pathOf(host))!;
   }
@@ -146,15 +153,20 @@ export class VirtualFleet {
   }
 }
 
-/** @param first by default, what the truth checker declares for the workload */
+/**
+ * @param first by default, what the truth checker declares for the workload
+ * @param plan with `isUpgrading` the fleet has the level of the last release
+ */
 export async function inFleet(
   first: Components | undefined,
   scenario: (fleet: VirtualFleet) => Promise<void>,
-  plan: Partial<Plan> = {},
+  { isUpgrading, ...plan }: Partial<Plan> & { readonly isUpgrading?: true } = {},
 ): Promise<void> {
   const fleet = new VirtualFleet(plan);
   const { world } = fleet;
   const run = async (): Promise<void> => {
+    // The store elects its leader first.
+    if (isUpgrading) await world.wait(5000).then(() => fleet.setLevel(FLOOR_LEVEL));
     fleet.write('reknit.yaml', first ?? fleet.usual);
     await world.start();
     await fleet.settled();

@@ -1,5 +1,5 @@
-// The agent of a fleet hands its primaries over when it is stopped, and a signal is never refused. So whoever is about to send one asks
-// here first.
+// The agent of a fleet hands its primaries over when it is stopped, and the next one does not learn how a run of a job ends. A signal is
+// never refused, so whoever is about to send one asks here first.
 
 import { addConfirm, describeLoss } from '@reknit/failover';
 import type { HealthCondition } from '@reknit/health';
@@ -14,6 +14,14 @@ import { readStatus } from '../status/status.js';
 export const primariesOn = (host: string, conditions: readonly HealthCondition[]): readonly HealthCondition[] =>
   conditions.filter(({ roles = [] }) => roles.some((each) => each.role === 'primary' && each.host === host));
 
+function whyRunIsLost(host: string, conditions: readonly HealthCondition[]): string | undefined {
+  const job = conditions.find(({ schedule }) => schedule?.running?.host === host)?.name;
+  return (
+    job &&
+    `the job ${job} is running there, and the next agent would not learn its outcome; wait until it has finished;  reknit pause ${job} --for 1h  holds further runs back`
+  );
+}
+
 /** Returns the cause and the cure, by what the agents have reported. @param confirm the databases that may lose it */
 export function whyAgentStopLoses(
   host: string,
@@ -23,7 +31,7 @@ export function whyAgentStopLoses(
   const losing = primariesOn(host, conditions).filter(
     ({ name, unreplicated = [] }) => unreplicated.length > 0 && !confirm.includes(name),
   );
-  if (losing.length === 0) return undefined;
+  if (losing.length === 0) return whyRunIsLost(host, conditions);
   const losses = losing.map(({ name, unreplicated = [] }) => describeLoss(name, unreplicated));
   const accept = addConfirm([...confirm, ...losing.map(({ name }) => name)]);
   return `its restart causes a switchover, and ${losses.join(', and ')}; to keep that, see docs/upgrading.md#what-does-not-replicate; ${accept}`;
@@ -42,5 +50,5 @@ export async function inspectAgentStop(dataDir: string, host: string, confirm?: 
     const own = components.find(({ name }) => name === condition.name);
     return { ...condition, unreplicated: condition.unreplicated ?? (own === undefined ? [] : unreplicatedInFiles(own, place)) };
   });
-  return whyAgentStopLoses(host, inspected, confirm);
+  return whyAgentStopLoses(host, inspected, confirm) ?? whyRunIsLost(host, conditions);
 }
