@@ -20,7 +20,7 @@ const ROUTES = [
 
 describe.skipIf(OLD === undefined)('a fleet of which half runs the last release', () => {
   const fleet = useBench(new Fleet());
-  let declare: (version: string) => void;
+  let declare: (version: string, more?: object) => void;
   async function type(host: string, line: string): Promise<string> {
     const { code, output, errors } = await fleet.on(host, ...line.split(' '));
     expect(code, `${host}: reknit ${line}\n${output}${errors}`).toBe(0);
@@ -34,7 +34,7 @@ describe.skipIf(OLD === undefined)('a fleet of which half runs the last release'
     const section = { ...fleet.section(HOSTS, port + 3), store: `127.0.0.1:${port}`, remoteCommands: true };
     const command = ['sh', '-c', 'trap "" HUP; echo runs $VERSION; exec sleep 1000'];
     const verify = [{ soak: '200ms' }];
-    declare = (VERSION) => {
+    declare = (VERSION, more) => {
       const on = (...hosts: string[]) => ({ driver: 'process', command, env: { VERSION }, hosts, verify, reload: 'SIGHUP' });
       const own = ROUTES.flatMap(([, host], at) => [
         [`on-${host}`, on(host)],
@@ -50,7 +50,7 @@ describe.skipIf(OLD === undefined)('a fleet of which half runs the last release'
           },
         ],
       ]);
-      const components = { ...Object.fromEntries(own), all: { ...on(...HOSTS), env: {}, instances: 4 } };
+      const components = { ...Object.fromEntries(own), all: { ...on(...HOSTS), env: {}, instances: 4 }, ...more };
       fleet.write('reknit.yaml', { fleet: section, pages: [{ command: ['true'] }], components });
     };
     declare('v1');
@@ -101,12 +101,26 @@ describe.skipIf(OLD === undefined)('a fleet of which half runs the last release'
     declare(from);
     await type(from, 'apply -f reknit.yaml --fleet');
     for (const [, to] of ROUTES) expect(await type(from, `logs on-${to}-1 -n 1`)).toContain(`runs ${from}`);
+    const revisions = (): Promise<number[]> =>
+      Promise.all(HOSTS.map(async (host) => JSON.parse(await type(host, 'history --json')).current));
+    const before = await revisions();
     for (const line of ['restart all', 'resume --fleet']) await type(from, line);
+    // An agent of the last release follows a restart only as a revision.
+    expect(await revisions()).toEqual(before.map((revision) => revision + 1));
+  });
+
+  test('a schedule is refused, and a current host names the way', async () => {
+    declare('olda', { report: { command: ['true'], schedule: '@daily', hosts: ['oldb', 'newb'] } });
+    const apply = (flags: string) => fleet.on('newa', 'apply', '-f', 'reknit.yaml', ...flags.split(' '));
+    for (const flags of ['--fleet', '--fleet --dry-run', '--host newb'])
+      expectFailure(await apply(flags), 1, /every host.*reknit upgrade finish/);
+    expectFailure(await apply('--host oldb'), 2, 'components.report.schedule is not known here');
   });
 
   test('an older host stops a current one, and a current one stops the fleet', async () => {
     await type('olda', 'down --host newb --no-handover');
     await fleet.upOf('newb').ended();
+    declare('olda');
     await fleet.startHost('newb');
     await type('newa', 'down --fleet');
     for (const host of HOSTS) expect(await fleet.upOf(host).ended()).toMatchObject({ code: 0 });
