@@ -29,11 +29,12 @@ function declare(greeting: string, soak = '200ms'): void {
     env: { GREETING: greeting },
     verify: [{ soak }],
   };
+  const report = { command: ['sh', '-c', 'echo ran >> reports'], schedule: { cron: '30 3 29 feb *', timeZone: 'Europe/Berlin' } };
   const file = {
     data: 'c',
     cluster: { nodes: 4, clientPort, keyspaces: { orders: { shards: 4 } } },
     backup: { to: bench.path('backup') },
-    components: { web },
+    components: { web, report },
   };
   bench.write('reknit.yaml', file);
 }
@@ -155,7 +156,8 @@ test('a component is paused, rolled back and restarted, a rollout is stopped, th
   await expect.poll(() => started('one')).toBe(2);
   await confirm(page, 'Restart');
   await expect.poll(() => started('one')).toBe(3);
-  await applied(4);
+  await page.getByRole('status').getByText('web is restarted and verified').waitFor();
+  expect(bench.json('history')).toMatchObject({ current: 3 });
 
   declare('six', '10m');
   const applying = bench.start('apply', '-f', 'reknit.yaml');
@@ -190,8 +192,25 @@ test('an action that fails after its answer shows its error, which the action lo
   expect(await bench.start('start', 'web').ended()).toMatchObject({ code: 0 });
 });
 
-test('a read-only link shows a component without any action', async () => {
+test('a scheduled job shows its last and its next run, and runs when it is asked to', async () => {
+  const page = await open({ timezoneId: 'Asia/Shanghai' });
+  const jobs = card(page, 'Scheduled jobs');
+  await jobs.getByText('No run yet').waitFor();
+  expect(await jobs.innerText()).toMatch(/Next run: Feb 29, \d{4} 10:30:00 \(Asia\/Shanghai\)/);
+  await button(jobs, 'Run now: report').click();
+  await button(page.getByRole('dialog'), 'Run now').click();
+  await page.getByRole('status').getByText('a run of report has started').waitFor();
+  await jobs.getByText('Last run: succeeded on').waitFor();
+  expect(bench.read('reports')).toBe('ran\n');
+  expect(bench.json('job', 'runs', 'report')).toMatchObject({
+    runs: [{ trigger: 'manual', by: expect.stringContaining('dashboard'), outcome: 'succeeded' }],
+  });
+});
+
+test('a read-only link shows a job and a component without any action', async () => {
   const page = await visit(browser, logInLink(bench, '--read-only'));
+  await card(page, 'Scheduled jobs').waitFor();
+  expect(await button(page, 'Run now: report').count()).toBe(0);
   await go(page, 'web');
   await card(page, 'Revisions').waitFor();
   await page.getByText('Read-only').waitFor();

@@ -54,7 +54,7 @@ function Job({ condition }: { condition: HealthCondition }): JSX.Element {
       <Badge look={CONDITIONS[state]} />
       <ActionButton
         label={t('Run now')}
-        name={t('Run {name} now', { name })}
+        name={`${t('Run now')}: ${name}`}
         question={t('Run {name} now', { name })}
         kind="small"
         action={{ kind: 'run-job', job: name }}
