@@ -433,8 +433,9 @@ export class FactCollection {
     };
     this.#add({ traffic, settings: read && settingsOf(managed, files) });
     const pictured = { view, habits: recorder.habits, pids: this.#pids, processes: this.#processes, descriptors, sockets, map };
+    // What a process gives up while the agent stops it is no part of its failure.
     this.#picture = collectPicture(this.#facts, { ...pictured, logs: recorder.logs, files: read, fleetAddresses }, (picture) =>
-      this.#add({ picture }),
+      this.#add(this.#pids.length > 0 && this.run.isEndedByAgent ? {} : { picture }),
     ).catch((error: unknown) => void this.unavailable.push(`what differs from its healthy time: ${error}`));
     const probedOnes = neighbours.filter((each) => each.recorder !== undefined).flatMap((each) => addressesOf(each, view));
     const components = [...probedOnes, ...Object.keys(subjects)];

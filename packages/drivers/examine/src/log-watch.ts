@@ -42,7 +42,7 @@ export class LogWatch {
   skippedAt: number = Number.NEGATIVE_INFINITY;
   #output: LogSource | undefined;
   #others: readonly LogSource[] = [];
-  #lastOfOthers: { readonly at: number; readonly lines: readonly string[] } | undefined;
+  #lastOfOthers: { readonly at: number; readonly file: string; readonly lines: readonly string[] } | undefined;
   readonly #ends: WeakMap<LogSource, string> = new WeakMap();
   #reading: Promise<unknown> = Promise.resolve();
 
@@ -72,9 +72,9 @@ export class LogWatch {
     since: number,
   ): Promise<readonly ErrorBlock[]> {
     const text = await this.#outputOf(view).endBetween(run.from, run.to, FINAL_BYTES_MAX);
-    const other = this.#lastOfOthers !== undefined && this.#lastOfOthers.at >= since ? this.#lastOfOthers.lines : [];
+    const other = this.#lastOfOthers !== undefined && this.#lastOfOthers.at >= since ? this.#lastOfOthers : undefined;
     this.secrets.search(text);
-    return [...finalErrorsIn(text.split('\n')), ...finalErrorsIn(other)];
+    return [...finalErrorsIn(text.split('\n')), ...inFile(other?.file, finalErrorsIn(other?.lines ?? []))];
   }
 
   /** Returns the last lines of each log, as far as it has been read. */
@@ -110,8 +110,9 @@ export class LogWatch {
       for await (const piece of piecesOf(source, deadline)) {
         this.secrets.search(piece.text);
         const lines = piece.text.split('\n');
-        if (mayHoldErrors(piece.text)) blocks.push(...errorBlocksIn(lines));
-        if (source !== this.#output) this.#lastOfOthers = { at, lines };
+        const file = source === this.#output ? undefined : source.path;
+        if (mayHoldErrors(piece.text)) blocks.push(...inFile(file, errorBlocksIn(lines)));
+        if (file !== undefined) this.#lastOfOthers = { at, file, lines };
         this.rhythms.add(lines, at, piece.skippedBytes > 0 ? 'part' : 'all');
         this.newLines.add(lines, at);
         this.outcomes.addPiece(source, piece);
@@ -127,6 +128,9 @@ export class LogWatch {
     await this.outcomes.finishReading(at, blocks, weight);
   }
 }
+
+const inFile = (file: string | undefined, blocks: readonly ErrorBlock[]): readonly ErrorBlock[] =>
+  file === undefined ? blocks : blocks.map((block) => ({ ...block, file }));
 
 /** After the deadline it skips to the last piece. */
 async function* piecesOf(source: LogSource, deadline: Millis): AsyncGenerator<Piece> {

@@ -66,6 +66,7 @@ test.each([
   logs.follow([`${directory}/error.log`], readMounts(), Date.now() + startedInMs);
   await logs.read(view, () => 1000, 'backlog');
   expect(logs.errors.headlinesSince(0)).toEqual(lines);
+  expect(logs.errors.newSince(0).map(({ file }) => file)).toEqual(lines.map(() => `${directory}/error.log`));
   const redact = (text: string): string => text.replace('hunter2', '*');
   expect(logs.ends(redact).flatMap((end) => end.lines)).toEqual(lines.map(redact));
 });

@@ -61,6 +61,44 @@ test.each<[string, Partial<CauseFacts>, RegExp]>([
   expect(causeOf({ errors: logged(line), ...facts })?.nextStep).toMatch(advice);
 });
 
+const closed = (named: string, path: string = named): CauseFacts['paths'][number] => ({
+  ...{ named, path, exists: true, isOwn: true, mount: '/' },
+  denied: { path, to: 'write', user: 33, owner: 0, mode: '0644', changedAt: NOW - 2000 },
+});
+const unwritable = (file: string): string =>
+  `PHP Fatal error:  Uncaught ErrorException: file_put_contents(${file}): Failed to open stream: Permission denied in /srv/a.php:11`;
+const relayed = (line: string) => logged(`[error] 7#7: *4 FastCGI sent in stderr: "PHP message: ${line}`);
+
+test('a permission is confirmed only by the path that the error names', () => {
+  const paths = [closed('stream', '/etc/reknit'), closed('/srv/a.php')];
+  const errors = logged(unwritable('/srv/views.log'));
+  expect(causeOf({ errors, paths })?.confidence).toBe('likely');
+  expect(causeOf({ errors: logged('PHP Fatal error: mkdir(): Permission denied in /srv/a.php:11'), paths })).toMatchObject({
+    summary: expect.not.stringContaining('permission to write'),
+    confidence: 'likely',
+  });
+  expect(causeOf({ errors, paths: [...paths, closed('/srv/views.log')] })).toMatchObject({
+    summary: 'it has no permission to write /srv/views.log',
+    confidence: 'confirmed',
+  });
+});
+
+test('the user and the directory of a proxy prove nothing about the error that it relays', () => {
+  const cause = causeOf({ isProxy: true, errors: relayed(unwritable('/srv/views.log')), paths: [closed('/srv/views.log')] });
+  expect([cause?.summary, cause?.confidence, cause?.evidence[1]?.text]).toEqual([
+    'in the application behind it: it has no permission to write /srv/views.log',
+    'likely',
+    '/srv/views.log has mode 0644 and belongs to uid 0',
+  ]);
+  const relative = { isProxy: true, errors: relayed(unwritable('views.log')), paths: [closed('views.log', '/etc/views.log')] };
+  expect(JSON.stringify(causeOf(relative))).not.toContain('/etc');
+});
+
+test('the advice to read an error names its file, if that is not the output of the program', () => {
+  const errors = logged('error: the ledger is unbalanced').map((error) => ({ ...error, file: '/var/log/error.log' }));
+  expect(causeOf({ errors })?.nextStep).toBe('read the whole error, and what came before it, in /var/log/error.log');
+});
+
 test('a busy host does not replace the loop that was found before, but a measured fault does', () => {
   const process = { runningShare: 0.01, runnableShare: 1, isThrottled: false, waits: { running: 1 } };
   const starved = { process, probe: { outcome: 'silent', detail: '' } } as const;

@@ -93,6 +93,18 @@ describe('error blocks', () => {
     },
   );
 
+  test.each([
+    [
+      'file_put_contents(/srv/logs/views.log): Failed to open stream: Permission denied in /srv/a.php:11',
+      ['/srv/logs/views.log'],
+    ],
+    ['unlink(cache): Permission denied in /srv/a.php on line 3', ['cache']],
+    ['cannot use /srv/a.db: unable to open database: permission denied', ['/srv/a.db']],
+    ['could not open file: permission denied', []],
+    ['failed to open settings: open settings: permission denied', ['settings']],
+    ['sh: 1: cannot create out: Permission denied', ['out']],
+  ])('the paths in %j', (line, paths) => expect(pathsIn({ lines: [line] })).toEqual(paths));
+
   test('a date is no path', () => {
     expect(pathsIn({ lines: ['2025/01/02 cannot use /srv/a.db.'] })).toEqual(['/srv/a.db']);
   });

@@ -29,7 +29,7 @@ const RESET = `[error] 7#7: *188 recv() failed (104: Connection reset by peer) $
 const REFUSED = RESET.replace(/recv.*header from/, 'connect() failed (111: Connection refused) while connecting to');
 
 const logged = (line: string, firstAt = ONSET + 1000, lastAt = NOW): LoggedError[] =>
-  errorBlocksIn([line]).map((block) => ({
+  errorBlocksIn(line.split('\n')).map((block) => ({
     ...block,
     ...{ source: 'log', count: firstAt === lastAt ? 1 : 9, countBefore: 0, firstAt, lastAt },
     began: { from: firstAt - 1000, to: firstAt },
@@ -211,6 +211,29 @@ describe('the link from nginx to an application that passes its probe', () => {
     ['the database has just been started', { app, db: { startedAt: NOW - 3000 } }],
   ])('is weak if %s', async (_, stack) => {
     expect((await trace(stack)).last).toMatchObject({ subject: 'app-1', link: 'weak' });
+  });
+});
+
+describe('an error that nginx has copied from one of two applications', () => {
+  const HEAD =
+    '[error] 7#7: *4 FastCGI sent in stderr: "PHP message: PHP Fatal error:  Uncaught ErrorException: no views in /srv/a.php:11';
+  const REQUEST = 'while reading response header from upstream, client: 127.0.0.1, server: , request: "GET / HTTP/1.1"';
+  const withTrace = (host: string) =>
+    logged(
+      [
+        ...[HEAD, 'Stack trace:', '#0 [internal function]: {closure}()', '#1 /srv/a.php(11): count()', '#2 {main}'],
+        `  thrown in /srv/a.php on line 11" ${REQUEST}, upstream: "fastcgi://${ADDRESSES.blog}", host: "${host}"`,
+      ].join('\n'),
+    );
+
+  test.each(['shop.example', ADDRESSES.app])('leads to the upstream after its trace, if a client asks for %s', async (host) => {
+    const { last } = await trace({ front: { errors: withTrace(host) }, blog: {} });
+    expect(last).toMatchObject({ subject: 'blog-1', link: 'firm', state: 'erring' });
+  });
+
+  test('spares nginx, and accuses neither, if the name of the upstream is cut off', async () => {
+    const { last } = await trace({ front: { errors: logged(HEAD) }, blog: {} });
+    expect(last).toMatchObject({ link: 'weak', state: 'unproven' });
   });
 });
 

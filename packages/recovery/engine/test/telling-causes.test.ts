@@ -50,3 +50,16 @@ it.each([
   await pass(6);
   expect((await Promise.all([agent.engine.examine('n1'), pass(1)]))[0].map((each) => each.rootCause)).toEqual([rootCause]);
 });
+
+it.each([
+  ['in another program', 'cause.chain', 'reknit why n1'],
+  ['behind a proxy', 'cause.relayed', 'reknit why n1'],
+  ['in itself', undefined, 'reknit restart n1'],
+])('a program that runs but never gets ready, for a cause %s, has the command for that', async (_, code, command) => {
+  const { causes, skills, pass, pages, agent } = await site({ policy: () => ({ restart: 'never', startWithinMs: 10_000 }) });
+  Object.assign(skills, { isReady: (subject: string) => subject !== 'n1' });
+  causes.set('n1', { ...DISK, code });
+  void agent.engine.restart('n1', { by: 'test', force: true }).catch(() => {});
+  await pass(20);
+  expect([pages.at(-1)?.next, agent.engine.incidents().map(nextCommand).at(-1)]).toEqual([command, command]);
+});

@@ -320,6 +320,14 @@ test('a relayed error after an edit tells the error, the edit and the path once 
   ]);
 });
 
+test('a relayed error is to be read in the log of the proxy', () => {
+  const [proxy, application] = chainOf('shop-1', 'app-1')!;
+  const summary = say('cause.relayed', { cause: say('cause.new-error', { error: 'TypeError' }) });
+  const chain = [{ ...proxy!, code: 'cause.relayed' }, application!];
+  const rootCause = cause(summary, say('fix.new-error'), { name: 'new-error', chain });
+  expect(rowsOf('to fix', { rootCause }).join()).toMatch(/reknit logs shop-1$/);
+});
+
 test('the edit of a file in which the error lies is linked to it', () => {
   const facts = (file: string): readonly BaseFact[] => [
     error('ImportError: no stripe', { frames: ['app/app.py:1 in <module>: import stripe'] }),

@@ -57,12 +57,25 @@ export function commandByHand(incident: Incident, reason: Wording): string {
   if (DAMAGED_DATA.has(verdict)) return 'reknit check';
   if (NOT_CURED_BY_RESTART.has(verdict)) return 'reknit status';
   const command = isRestartInVain(incident, reason) ? `reknit why ${subject}` : commandAfter(reason, subject);
-  return commandInViewOf(incident.tracedCause ?? incident.rootCause, command, subject);
+  return commandInViewOf(incident.tracedCause ?? incident.rootCause, command, incident);
 }
 
-/** A restart undoes no change. `why` gives the way back together with its warnings, which a bare command would lack. */
-export const commandInViewOf = (cause: RootCause | undefined, command: string, subject: string): string =>
-  cause?.change !== undefined && command === `reknit restart ${subject}` ? `reknit why ${subject}` : command;
+/**
+ * A restart undoes no change, and cures nothing in another program. `why` gives the way back together with its warnings, which a
+ * bare command would lack.
+ */
+export function commandInViewOf(cause: RootCause | undefined, command: string, incident: Incident): string {
+  const { subject } = incident;
+  if (cause === undefined || command !== `reknit restart ${subject}`) return command;
+  const liesBehind = means({ ...cause, text: cause.summary }, 'cause.chain', 'cause.relayed');
+  return cause.change !== undefined || (liesBehind && wasRunning(incident)) ? `reknit why ${subject}` : command;
+}
+
+/** A program that has exited may need a start once its callee is repaired. One that is merely not ready has no diagnosis. */
+const wasRunning = ({ diagnosis, patient }: Incident): boolean =>
+  diagnosis === undefined
+    ? patient.process !== undefined && patient.exit === undefined
+    : diagnosis.facts.processState === 'running';
 
 /** The reasons for which a program in front of a failing one is left running. */
 const BEHIND_IT = [

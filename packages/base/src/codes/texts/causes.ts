@@ -85,6 +85,7 @@ export const CAUSES = {
   'evidence.memory-growth': 'memory grew from {from} to {to} in {span}',
   'evidence.memory-kills': 'the kernel has killed {count} of its processes for memory',
   'evidence.memory-user': '{holder} and other processes of that name use {size}',
+  'evidence.mode.only': '{path} has mode {mode} and belongs to uid {owner}',
   'evidence.mode': '{path} has mode {mode} and belongs to uid {owner}; the program runs as uid {user}',
   'evidence.new-line': '{line} ({count} times in {span}, not while it was healthy)',
   'evidence.no-file': '{path} does not exist',

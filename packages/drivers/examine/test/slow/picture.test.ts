@@ -33,7 +33,7 @@ function failingWith(line: string, env: Record<string, string> = {}, bench = new
 test('the next agent compares with the stored picture, which holds no value of a variable', async () => {
   const bench = new DriverBench();
   const serverAt = (name: string, env: Record<string, string>) =>
-    bench.driver({ command: [process.execPath, '-e', SERVER, bench.path(name)], env });
+    bench.driver({ command: [process.execPath, '-e', `process.on('SIGTERM', () => {}); ${SERVER}`, bench.path(name)], env });
   const first = serverAt('a.sock', { TOKEN: 'opensesame' });
   const { process: old } = bench.start(first);
   await expect.poll(() => bench.read(PICTURE), PATIENCE).toMatch(/^(?=.*a\.sock)(?=.*\$TOKEN)/);
@@ -41,12 +41,17 @@ test('the next agent compares with the stored picture, which holds no value of a
   process.kill(old.pid, 'SIGKILL');
   expect(bench.read(PICTURE)).not.toContain('opensesame');
   const next = serverAt('b.sock', {});
-  bench.start(next);
+  const { process: started } = bench.start(next);
   await expect.poll(() => bench.read(`agent/${SUBJECT}.log`), PATIENCE).toMatch(/ready.*ready/s);
   expect((await examined(next)).differences.slice(0, 2)).toEqual([
     expect.stringMatching(/^it now listens on \S+b\.sock in place of \S+a\.sock$/),
     'its environment no longer has TOKEN',
   ]);
+  // A process that the agent is stopping is not compared.
+  const stopped = next.stop(SUBJECT, started, 60_000);
+  expect((await examined(next)).differences).toEqual([]);
+  process.kill(started.pid, 'SIGKILL');
+  await stopped;
   next.end();
   expect(bench.read(PICTURE)).not.toContain('b.sock');
 });

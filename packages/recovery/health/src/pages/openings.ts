@@ -171,7 +171,7 @@ function openForNeed(review: Review, need: Need, scope: Scope): void {
     ...{ key: keyOf(need), incident: paged, subject, verdict: diagnosis?.verdict, lastWords },
     ...(paged !== id && { isCorrection: true as const }),
     code: refusal?.code ?? withCode(need.reason, 'page.repair-failed').code,
-    next: commandInViewOf(account.rootCause, next, subject),
+    next: commandInViewOf(account.rootCause, next, incident),
   };
   review.page(
     { ...draft, ...scopeFields(scope), ...account },

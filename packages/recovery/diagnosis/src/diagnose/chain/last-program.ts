@@ -169,11 +169,15 @@ function hasDoneWithout({ signs: { state, isProxy, errorMs = 0, troubleMs }, cau
   return cause?.location === 'dependency' && cause.confidence !== 'confirmed' && errorMs - troubleMs > DONE_WITHOUT_MS;
 }
 
-/** A proxy logs each error of its own, and passes on those of its upstreams without a word. The body of its answer is theirs too. */
+/**
+ * A proxy logs each error of its own, and passes on those of its upstreams without a word. The body of its answer is theirs too,
+ * and so is an error that it has copied into its log.
+ */
 function passesErrorsOn(caller: Witness, search: Search): boolean {
   const { signs, cause } = caller;
   const isInBody = cause?.evidence[0]?.source === 'probe' && cause.location !== 'dependency';
-  return signs.isProxy === true && signs.state === 'failing' && !signs.isWaiting && (isInBody || !showsFault(caller, search));
+  const isOfUpstream = isInBody || cause?.code === 'cause.relayed' || !showsFault(caller, search);
+  return signs.isProxy === true && signs.state === 'failing' && !signs.isWaiting && isOfUpstream;
 }
 
 function isImplicated(link: Link, { cause, consumer }: Search): boolean {

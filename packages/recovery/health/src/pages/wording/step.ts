@@ -108,6 +108,8 @@ function stepOfCause(story: Story): string | undefined {
   if (rootCause === undefined || origin?.loss !== undefined) return undefined;
   const parts = clausesOf({ text: rootCause.nextStep, ...rootCause.coded?.nextStep }).filter(({ role }) => role !== 'none');
   const root = rootCause.chain?.at(-1)?.subject ?? (origin ?? lead)?.name ?? '';
+  // An error that a proxy has copied is in the log of that proxy, and not in that of the application.
+  const relay = rootCause.chain?.find(({ code }) => code === 'cause.relayed');
   const edited = facts.find((each) => isInError(each, facts))?.values?.file;
   const database = blamedIn(story);
   const texts = parts.map(({ code, text, names }) => {
@@ -117,7 +119,7 @@ function stepOfCause(story: Story): string | undefined {
     const words = code === 'fix.new-error' && edited ? say('fix.new-error.after-change', { changed: `${edited}` }).text : text;
     // These two end with `reknit logs`, without a name.
     const endsWithLogs = code === 'fix.new-error' || code === 'fix.new-error.after-change';
-    const step = endsWithLogs ? `${words} ${root}` : words;
+    const step = endsWithLogs ? `${words} ${(names.length === 0 && relay?.subject) || root}` : words;
     return names.length === 0 || (endsWithLogs && names.join() === root) ? step : `for ${names.join(', ')}: ${step}`;
   });
   return texts.join('; ');

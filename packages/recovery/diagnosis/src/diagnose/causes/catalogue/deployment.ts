@@ -376,6 +376,11 @@ function changeAtOnset({
     : undefined;
 }
 
+function readingOf({ file }: LoggedError, changed?: string): Message {
+  if (file === undefined) return changed === undefined ? say('fix.new-error') : say('fix.new-error.after-change', { changed });
+  return changed === undefined ? say('fix.new-error.file', { file }) : say('fix.new-error.file.after-change', { changed, file });
+}
+
 export const newError: CauseEntry = {
   name: 'new-error',
   precedence: 430,
@@ -393,6 +398,7 @@ export const newError: CauseEntry = {
       return {
         summary: say('cause.new-error.rejected', { service: calleeOf(error, facts).words, error: answer }),
         support: 'guessed',
+        nextStep: readingOf(error),
       };
     return {
       summary:
@@ -400,10 +406,8 @@ export const newError: CauseEntry = {
           ? say(isBug(error) ? 'cause.new-error' : 'cause.new-error.unknown', { error: nameOfError(error) })
           : say('cause.new-error.after-change', { changed: change.what, error: nameOfError(error) }),
       support: isBug(error) ? 'said' : 'guessed',
-      ...(change !== undefined && {
-        location: 'deployment',
-        nextStep: say('fix.new-error.after-change', { changed: change.what }),
-      }),
+      nextStep: readingOf(error, change?.what),
+      ...(change !== undefined && { location: 'deployment' }),
     };
   },
   texts: {
@@ -417,6 +421,8 @@ export const newError: CauseEntry = {
     'fix.new-error.after-restart':
       'run  reknit restart {subject}  so that it connects anew; if that does not help, read  reknit logs {subject}',
     'fix.new-error.after-change': 'check whether the change of {changed} explains it; read the whole error with  reknit logs',
+    'fix.new-error.file': 'read the whole error, and what came before it, in {file}',
+    'fix.new-error.file.after-change': 'check whether the change of {changed} explains it; read the whole error in {file}',
   },
 };
 

@@ -20,8 +20,9 @@ import {
   system,
 } from '../cause-entry.js';
 import { hasRunOut } from '../disk-history.js';
-import type { CauseFacts, DiskFacts, LoggedError, PathFacts } from '../facts.js';
-import { pathsIn } from '../log/mentions.js';
+import type { CauseFacts, Denial, DiskFacts, LoggedError, PathFacts } from '../facts.js';
+import { isPlaceIn, pathsIn } from '../log/mentions.js';
+import { isRelayed } from '../log/relayed.js';
 import { isBug, PARSING } from './deployment.js';
 import { pressureOn } from './host.js';
 
@@ -241,6 +242,34 @@ function mayBeDenied(error: LoggedError, facts: CauseFacts): boolean {
   return paths.length === 0 || paths.some(({ isOwn, isOpenedByList }) => isOwn && !isOpenedByList);
 }
 
+function deniedByMode(denied: Denial, { isOwn }: PathFacts, error: LoggedError, facts: CauseFacts): Finding | undefined {
+  const { path, to, user, owner, mode, changedAt } = denied;
+  const isCertain = isFatal(error, facts);
+  const access = say(`term.${to}`);
+  const isNew = isCertain || facts.state === 'starting' || changedAt >= facts.since;
+  if (!isOwn && !isNew) return undefined;
+  const summary = say('cause.permission-denied.mode', { access, path });
+  // The mode was compared with the user of the proxy, and the application may run as another.
+  if (isRelayed(error))
+    return {
+      summary,
+      support: 'guessed',
+      evidence: [system(say('evidence.mode.only', { path, mode, owner }))],
+      nextStep: say('fix.permission-denied.application', { access, path: shellWord(path) }),
+    };
+  // Many files are meant to be only read, so that mode proves something only while the error recurs.
+  const support = isNew && (isOwn || isCertain) ? confirmedIf(isOwn && (to !== 'write' || isCurrent(error, facts))) : 'guessed';
+  return {
+    summary,
+    support,
+    evidence: [system(say('evidence.mode', { path, mode, owner, user }))],
+    nextStep:
+      support === 'confirmed'
+        ? say('fix.permission-denied.grant', { user, access, path })
+        : say('fix.permission-denied.check', { user, access, path: shellWord(path) }),
+  };
+}
+
 /** The login has worked, so no password helps. */
 export const LACKS_PRIVILEGE: RegExp =
   /permission denied for |must be owner of |\b42501\b|insufficient.?privilege|command denied to user|\bNOPERM\b/i;
@@ -264,7 +293,7 @@ export const permissionDenied: CauseEntry = {
         support: 'said',
         nextStep: say('fix.permission-denied.privilege'),
       };
-    const paths = pathsOf(error, facts);
+    const paths = pathsOf(error, facts).filter(({ named }) => !isPlaceIn(error, named));
     if (paths.length === 0 && says(error, /\b(?:bind|listen)/i))
       return {
         summary: say('cause.permission-denied.port'),
@@ -280,22 +309,7 @@ export const permissionDenied: CauseEntry = {
       const summary = say('cause.permission-denied', { path: paths[0]?.path ?? say('term.something') });
       return { summary, support: paths.length === 0 || isCertain ? 'said' : 'guessed' };
     }
-    const { path, to, user, owner, mode, changedAt } = closed.denied;
-    const access = say(`term.${to}`);
-    const isNew = isCertain || facts.state === 'starting' || changedAt >= facts.since;
-    if (!closed.isOwn && !isNew) return undefined;
-    // Many files are meant to be only read, so that mode proves something only while the error recurs.
-    const support =
-      isNew && (closed.isOwn || isCertain) ? confirmedIf(closed.isOwn && (to !== 'write' || isCurrent(error, facts))) : 'guessed';
-    return {
-      summary: say('cause.permission-denied.mode', { access, path }),
-      support,
-      evidence: [system(say('evidence.mode', { path, mode, owner, user }))],
-      nextStep:
-        support === 'confirmed'
-          ? say('fix.permission-denied.grant', { user, access, path })
-          : say('fix.permission-denied.check', { user, access, path: shellWord(path) }),
-    };
+    return deniedByMode(closed.denied, closed, error, facts);
   },
   texts: {
     'cause.permission-denied': 'it has no permission for {path}',
@@ -303,6 +317,8 @@ export const permissionDenied: CauseEntry = {
     'cause.permission-denied.port': 'it has no permission to listen on its port',
     'cause.permission-denied.privilege': 'its user in the database lacks a privilege',
     'fix.permission-denied': 'give its user access, or declare another  user:',
+    'fix.permission-denied.application':
+      'check whether the application should be able to {access} it; to see the modes, run  namei -l {path}',
     'fix.permission-denied.check':
       'check whether uid {user} should be able to {access} it; to see the modes, run  namei -l {path}',
     'fix.permission-denied.grant': 'let uid {user} {access} {path}, with chown or chmod',

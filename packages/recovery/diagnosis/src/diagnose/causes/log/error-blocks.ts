@@ -1,7 +1,7 @@
 // Finds the errors in a program's output. An error is a block of lines: its message, its chain of causes, and a stack trace
 // as Node.js, Python, Java, Go, Ruby or PHP print one. Frames and source code are kept apart, because their words are no clues.
 import { Frames } from './frames.js';
-import { isKeptProperty, requestIn, unpack, withoutClientText } from './lines.js';
+import { isKeptProperty, requestIn, unpack, withoutClientText, withoutRequest } from './lines.js';
 
 export interface ErrorBlock {
   /** The line that says most: the innermost cause, or else the first line. */
@@ -18,6 +18,8 @@ export interface ErrorBlock {
   readonly request?: string | undefined;
   /** It was raised while another program was being started. */
   readonly isFromSpawn?: true | undefined;
+  /** The file that has it, if that is not the program's output, which is all that `reknit logs` shows. */
+  readonly file?: string | undefined;
   /** The number of lines of output that follow it. */
   readonly linesAfter: number;
 }
@@ -37,7 +39,7 @@ const MILD_MARK = /^[IW]\d{4} |\d [DINW] \| |\[(?:[DIW]|Note)\] |\] (?:\S{1,130}
 const NO_ERRORS =
   /\b(?:0|no|without) (?:errors?|failed|failures?)\b|\b(?:err|errors?|failed)[=:] ?(?:0|null|<nil>|none|false)(?!\w)/gi;
 
-const FRAME = /^\s+(?:at |from \S+:\d|File "|\.\.\. \d+ |\/\S+:\d+|\d+: )|^#?\d+:? (?:0x|\/|\{main)/;
+const FRAME = /^\s+(?:at |from \S+:\d|File "|\.\.\. \d+ |\/\S+:\d+|\d+: )|^#?\d+:? (?:0x|\/|\{main|\[internal function\])/;
 const GO_FRAME = /^(?:goroutine \d|created by |runtime stack:|[\w./*()[\]-]{1,200}\(.*\)$|exit status \d)/;
 const CAUSE = /^\s*(?:Caused by:|\[cause\]:|cause:) */;
 const CHAINED = /^(?:During handling of the above|The above exception was)/;
@@ -148,7 +150,8 @@ class OpenBlock {
     if (CAUSE.test(line) && text !== 'undefined') this.headline = text;
     else if ((key !== undefined && key !== 'error' && !isKeptProperty(key)) || /^(?:\W*$|Emitted |- \/|Node\.js v)/.test(text))
       return;
-    this.#add(text);
+    // nginx appends the request to the last line of a trace that it relays.
+    this.#add(text.startsWith('thrown in ') ? withoutRequest(text) : text);
   }
 
   /** The last line gives way, because the innermost cause comes last. */

@@ -65,6 +65,14 @@ function messagesIn(value: unknown, depth: number): readonly string[] {
 
 export const SERVER_ERROR = 'requests fail with status';
 
+/** Removes what a client has chosen from a line that is known to be a part of an error. */
+export const withoutRequest = (line: string): string =>
+  line
+    .replace(CLIENT_FIELDS, '')
+    .replace(/(upstream: "\w+:\/\/(?!unix:)[^/"]*)[^"]*/, '$1')
+    .replace(REQUEST, 'a request')
+    .replace(QUERY, '$1');
+
 /** Of an access log only a server error's status is kept, because URLs and headers are a stranger's text. */
 export function withoutClientText(line: string): string {
   const request = REQUEST.exec(line);
@@ -74,12 +82,7 @@ export function withoutClientText(line: string): string {
   const hasReason =
     request[0].endsWith(':') || /^ (?:(?:-> )?5\d\d:? )?(?:failed|- Uncaught|[\w.]{0,60}(?:error|exception))\b/i.test(after);
   const isMessage = ERROR_LEVEL.test(before) || (hasReason && !isAccessLine);
-  if (isMessage)
-    return line
-      .replace(CLIENT_FIELDS, '')
-      .replace(/(upstream: "\w+:\/\/(?!unix:)[^/"]*)[^"]*/, '$1')
-      .replace(REQUEST, 'a request')
-      .replace(QUERY, '$1');
+  if (isMessage) return withoutRequest(line);
   const status = (STATUS.exec(after) ?? STATUS.exec(before))?.[1];
   return status?.startsWith('5') ? `${SERVER_ERROR} ${status}` : '';
 }

@@ -6,12 +6,16 @@ type Lines = Pick<ErrorBlock, 'lines'>;
 const MENTIONS_MAX = 4;
 const PATH = /^[\w.@~+/-]{2,300}$/;
 const FILE_NAME = /^[\w-]*(?:\.[\w-]+)?\.[a-z][a-z0-9]{1,9}$/;
-/** These are the forms of Node.js, Python, Go, Java and C, in which even a bare word is a path. */
+/** These are the forms of Node.js, Python, Go, Java, C and PHP, in which even a bare word is a path. */
 const OPERAND =
-  /(?:, [a-z]{4,9}|\[Errno \d+\] [\w -]{1,40}:|path:|\(\)|file|directory|chdir to) ['"]([^'"]{1,300})['"]|\b(?:open|stat|mkdir|write|read|create) ['"`‘]?([^\s:'"`‘’]{1,300})['"`’]?: |(?:File\w{0,13}|AccessDenied)Exception: ([^\s:]{1,300})/g;
+  /(?:, [a-z]{4,9}|\[Errno \d+\] [\w -]{1,40}:|path:|\(\)|file|directory|chdir to) ['"]([^'"]{1,300})['"]|\b(?:open|stat|mkdir|write|read|create) ['"`‘]?([^\s:'"`‘’]{1,300})['"`’]?: |(?:File\w{0,13}|AccessDenied)Exception: ([^\s:]{1,300})|\w\(([\w.@~+/-]{1,300})\): (?=[Ff]ailed to open|Permission denied|No such file)/g;
+/** In a sentence such as "failed to open stream: …", the word after the verb only says what kind of thing it is. */
+const KIND_OF_OPERAND = /\b(?:to|not|[Cc]an't|[Cc]ouldn't) (?:open|stat|write|read|create) [a-z]{1,20}(?=: )/g;
 
 export function pathsIn({ lines }: Lines): readonly string[] {
-  const operands = lines.flatMap((line) => [...line.matchAll(OPERAND)].map((found) => found[1] ?? found[2] ?? found[3]!));
+  const operands = lines
+    .flatMap((line) => [...line.replace(KIND_OF_OPERAND, (words) => words.replace(/\w+$/, '')).matchAll(OPERAND)])
+    .map((found) => found[1] ?? found[2] ?? found[3] ?? found[4]!);
   const words = lines
     // A shell and Ruby begin with the script, and Perl ends with it.
     .map((line) => line.replace(/^\S+: ?(?:line )?\d+:| at \S+ line \d+/, ''))
@@ -21,6 +25,15 @@ export function pathsIn({ lines }: Lines): readonly string[] {
     .filter((word) => word.includes('/') || FILE_NAME.test(word));
   return [...new Set(operands.length > 0 ? operands : words)].slice(0, MENTIONS_MAX);
 }
+
+/** True if the error names this file only as the place in the code where it was raised. */
+export const isPlaceIn = ({ lines }: Lines, path: string): boolean =>
+  lines.every((line) =>
+    line
+      .split(path)
+      .slice(1)
+      .every((rest) => /^(?::| on line )\d/.test(rest)),
+  );
 
 const HOST_AND_PORT =
   /(?<![\w.-])(\d{1,3}(?:\.\d{1,3}){3}|\[[\da-f:]{2,39}\]|::1|localhost|(?<=\/\/|@|tcp |to )[a-z][\w.-]{0,100}):(\d{2,5})\b(?!->)/gi;
