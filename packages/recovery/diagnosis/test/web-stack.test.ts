@@ -231,6 +231,17 @@ describe('an error that nginx has copied from one of two applications', () => {
     expect(last).toMatchObject({ subject: 'blog-1', link: 'firm', state: 'erring' });
   });
 
+  test.each([
+    [['blog'], true],
+    [[], false],
+  ])('knows a Unix socket that only the log names if its owner is among the callees %j', (calls, isKnown) => {
+    const facts = { ...factsOf('front', []), errors: logged(`${HEAD}" ${REQUEST}, upstream: "fastcgi://unix:/run/blog.sock:"`) };
+    const front: Place = { subject: 'front-1', component: 'front', host: 'a', listens: [], calls, isServing: false };
+    const blog: Place = { ...front, subject: 'blog-1', component: 'blog', listens: ['/run/blog.sock@m'], calls: [] };
+    const { leads } = testimonyOf({ outlook: outlookOf(facts) }, front, [front, blog])!;
+    expect(leads).toMatchObject([{ subject: 'blog-1', sign: 'named', isKnown }]);
+  });
+
   test('spares nginx, and accuses neither, if the name of the upstream is cut off', async () => {
     const { last } = await trace({ front: { errors: logged(HEAD) }, blog: {} });
     expect(last).toMatchObject({ link: 'weak', state: 'unproven' });

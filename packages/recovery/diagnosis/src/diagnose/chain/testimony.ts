@@ -106,8 +106,10 @@ export function testimonyOf(
   });
   const byAddress = found.flatMap(({ call, address, callees }) =>
     callees.map(
-      ({ subject, listens }): Lead => ({
+      ({ subject, component, listens }): Lead => ({
         ...call,
+        // The connections through a Unix socket are not among its peers, so it is enough that it calls the owner of the socket.
+        isKnown: call.isKnown || (address.startsWith('/') && own.calls.includes(component)),
         subject,
         address: listenersFor(address).find((each) => listens.includes(each)),
       }),
