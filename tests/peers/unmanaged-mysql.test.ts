@@ -41,7 +41,15 @@ test.runIf(existsSync(SERVER))(
     const authority = await testAuthority(scratchDirectory());
     const { certFile, keyFile } = await authority.issue('db', { hosts: ['db.test', '127.0.0.1'] });
     const [a, b] = [await server(1, [`--ssl-cert=${certFile}`, `--ssl-key=${keyFile}`]), await server(2, ['--read-only'])];
-    expect(await a.probe.ask({ password: fileWith('wrong-sesame') })).toMatch(/^good: its probe cannot log in as reknit/);
+    expect(await a.probe.ask({ password: fileWith('wrong-sesame') })).toMatch(
+      /^good: its probe cannot log in as reknit .*\(using password: YES\)\);/,
+    );
+    if (isMariadb) {
+      await a.admin.query("install soname 'auth_ed25519'; create user curve identified via ed25519 using password(?)", [
+        PASSWORD,
+      ]);
+      expect(await a.probe.ask({ user: 'curve' })).toContain('(the method ed25519 is not supported)');
+    }
     const grant = /^good: .* lacks a privilege; run {2}(GRANT PROCESS.*)/.exec(await a.probe.ask())?.[1];
     for (const { admin } of [a, b]) await admin.query(grant!);
     const counters = async () => (await a.admin.query("show global status like 'Aborted_c%'"))[0];
@@ -69,6 +77,13 @@ test.runIf(existsSync(SERVER))(
     await vi.waitFor(() => b.admin.query("insert into shop.users values ('private')"), { timeout: 60_000 });
     await a.admin.query("insert into shop.users values ('private')");
     await b.probe.eventually().toMatch(/^good: its replication does not run: its SQL thread has error 1062 (?!.*private)/);
+    await b.admin.query('stop replica; delete from shop.users; start replica');
+    await b.probe.eventually().toBe('good');
+    await vi.waitFor(async () => expect((await b.admin.query('delete from shop.users'))[0]).toMatchObject({ affectedRows: 1 }), {
+      timeout: 60_000,
+    });
+    await a.admin.query("set binlog_format = row; delete from shop.users; insert into shop.users values ('private')");
+    await b.probe.eventually().toMatch(/error 1032 .*Can't find record in …/);
 
     if (!isMariadb) await a.admin.query('grant select on performance_schema.* to reknit');
     const [holder, waiter, migration] = [await a.session(), await a.session(), await a.session()];

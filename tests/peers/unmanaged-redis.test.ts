@@ -22,7 +22,9 @@ test('a probe tells wrong settings, refused writes and a lost primary, and fails
     /^good: its probe cannot log in as reknit \(WRONGPASS\)/,
   );
   cli('acl', 'setuser', 'blind', 'on', `>${PASSWORD}`);
-  expect(await probe.ask({ user: 'blind' })).toMatch(/^good: its probe cannot log in as blind .*NOPERM/);
+  const rules = /lacks a privilege; add {2}(.*) {2}to its ACL/.exec(await probe.ask({ user: 'blind' }))?.[1];
+  cli('acl', 'setuser', 'blind', ...rules!.split(' '));
+  expect(await probe.ask({ user: 'blind' })).toBe('good');
   expect(await probe.ask({ tls: {} })).toMatch(/^good: /);
   expect(cli('info', 'persistence')).toContain('rdb_changes_since_last_save:0');
 

@@ -52,7 +52,12 @@ const FORMS: readonly Form[] = [
   { fits: isOfSecret, between: /\s*=\s*["']?/y, value: /[^\s"',;&\\]+/y },
   // This is the form in which programs print objects and people write settings.
   { fits: isOfSecret, between: /'?\s*:\s*'/y, value: /[^']+/y },
-  { fits: ({ text }) => OF_PASSWORD.test(text), between: /\s*:\s*/y, value: /[^\s"',;]+/y },
+  // MySQL says in this form whether a client has sent a password at all.
+  {
+    fits: ({ text }) => OF_PASSWORD.test(text),
+    between: /\s*:\s*/y,
+    value: /(?!(?<=\(using password: )(?:YES|NO)\))[^\s"',;]+/y,
+  },
 ];
 
 /** Yields the spans in text order. */

@@ -41,3 +41,9 @@ test('a variable that holds only a local address hides nothing', () => {
   const redact = createRedactor(Object.entries({ PGHOST: '127.0.0.1', DB: '10.1.2.3' }));
   expect(redact('http://127.0.0.1:8000/health calls 10.1.2.3')).toBe('http://127.0.0.1:8000/health calls ($DB)');
 });
+
+test("MySQL's word on whether a password was sent is no secret", () => {
+  const redact = createRedactor([]);
+  for (const text of ['(using password: YES)', '(using password: NO)']) expect(redact(text)).toBe(text);
+  expect(['password: NO)', '(using password: YESTERDAY)'].map(redact).join()).not.toMatch(/NO|YES/);
+});

@@ -109,6 +109,8 @@ it('opens with a slow probe, and tells an error that has ceased only after the p
   const probe = { kind: 'probe', subject: 'n1', at: answer.at, code: 'fact.probe-slow', text: 'it takes 3 s' } as const;
   const old = { subject: 'n1', unavailable: [], newErrors: ['connection refused (once in the last 5 min)'] };
   expect(printed({ ...answer, examinations: [{ ...old, facts: [probe] }] })).toMatch(/^ +n1 is running, but answers slowly/);
+  const finding = { ...old, facts: [{ ...probe, code: 'fact.probe-finds' }] } as const;
+  expect(printed({ ...answer, examinations: [finding] })).toMatch(/^ +n1 is running, but its probe finds a problem/);
   expect(printed({ ...answer, examinations: [old] })).toMatch(/^ +all quiet.*connection refused/s);
 });
 

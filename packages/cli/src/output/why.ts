@@ -78,8 +78,11 @@ export function troublesIn({ conditions = [], examinations = [] }: Why): readonl
   return [...ofProblems, ...ofInstances];
 }
 
-const describeSign = ({ kind, code }: BaseFact): string =>
-  kind === 'error' ? 'has logged new errors' : code === 'fact.probe-slow' ? 'answers slowly' : 'has just failed a probe';
+function describeSign({ kind, code }: BaseFact): string {
+  if (kind === 'error') return 'has logged new errors';
+  if (code === 'fact.probe-finds') return 'its probe finds a problem';
+  return code === 'fact.probe-slow' ? 'answers slowly' : 'has just failed a probe';
+}
 
 export const exclusionsOf = ({ ruledOut, facts }: Examined): readonly string[] =>
   ruledOut === undefined ? [] : [tellsOfFailure(facts) ? ruledOut : `the cause is unknown; ${ruledOut}`];

@@ -66,6 +66,12 @@ function loginProbe(server: Login['server'], title: string, defaultUser: string)
     group(entries, (values, given) => {
       if (values.tls !== undefined && values.address?.startsWith('/'))
         given.failAt('tls', 'does not apply to a socket: remove it');
+      // psql takes the folder. It would refuse every connection, and a sound server would count as down.
+      if (server === 'postgres' && values.address?.startsWith('/') && !values.address.includes('/.s.PGSQL.'))
+        given.failAt(
+          server,
+          `is no socket of PostgreSQL: name the file in that folder, such as ${values.address.replace(/\/$/, '')}/.s.PGSQL.5432`,
+        );
     }),
     ({ name: label, ...values }): ProbeSpec => {
       const probe = { name: label ?? `${server} ${values.address}`, login: { server, ...values } };

@@ -216,6 +216,11 @@ describe('a file that is wrong', () => {
       web('command: ./a', 'detect: [{ mysql: "a:1", password: sesame }]'),
       /^(?!.*sesame).*must not be written into/s,
     ],
+    [
+      'the folder of a socket',
+      web('command: ./a', 'detect: [{ postgres: /run/postgresql }]'),
+      /such as \/run\/postgresql\/\.s\.PGSQL\.5432/,
+    ],
     ['a login in a URL', web('command: ./a', 'detect: [{ redis: "redis://:sesame@a:1" }]'), /^(?!.*sesame).*is a URL/s],
     ['a status', web('command: ./a', 'detect: [{ http: "http://a/", expect: 600 }]'), /a status such as 200/],
     ['a name', 'components: { Web-1: { driver: process, command: a } }', /is not a valid name: expected lower-case/],

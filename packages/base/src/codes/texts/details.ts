@@ -61,7 +61,7 @@ export const DETAILS = {
   'login.closed': 'it closed the connection without an answer',
   'login.copying': 'it is still receiving a full copy',
   'login.denied':
-    "its probe cannot log in as {user} ({error}); correct the probe's user or password, or admit that user in the server",
+    "its probe cannot log in as {user} ({error}); correct the probe's user, password or database, or admit that user in the server",
   'login.few-replicas': '{count} of {expected} replicas are connected to it; look at the replicas',
   'login.full': 'it has reached its connection limit ({setting}); close idle sessions, or raise the limit',
   'login.galera': 'its Galera cluster does not count it as ready',
@@ -70,8 +70,11 @@ export const DETAILS = {
     "its probe cannot complete a login ({error}); check the probe's kind, address and  tls , and the user's method of authentication",
   'login.is-replica': 'it is a replica',
   'login.lag': 'its replication is {lag} behind, and  maxLag  is {limit}',
+  'login.no-password':
+    'its probe has no password, and cannot log in as {user} ({error}); give the probe a  password , or admit that user in the server',
   'login.no-privilege': 'the user {user} of its probe lacks a privilege; run  {statement}',
   'login.no-replica': 'it follows no other server, although its probe has  role: replica',
+  'login.no-rules': 'the user {user} of its probe lacks a privilege; add  {rules}  to its ACL rules',
   'login.no-source': 'it is not connected to its primary, and its log says why',
   'login.no-synchronous': 'commits wait for a synchronous standby, and none is connected',
   'login.read-only': '{setting} is on',

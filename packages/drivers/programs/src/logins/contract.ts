@@ -27,6 +27,8 @@ export interface ServerState {
   readonly replicas?: number | undefined;
   /** The statement that grants what the user lacks for the rest. */
   readonly missingGrant?: string | undefined;
+  /** The same for Redis, as rules of its ACL. The redaction would take them out of a whole statement. */
+  readonly missingRules?: string | undefined;
 }
 
 /** None of its statements changes anything in the server. */

@@ -8,7 +8,7 @@ type Expected = Pick<Login, 'role' | 'replicas' | 'maxLagMs' | 'user'>;
 
 /** Returns what is wrong, the gravest first. A restart cures none of it. */
 export function troublesOf(state: ServerState, expected: Expected): readonly Message[] {
-  const { isReplica, interruption, lagMs = 0, replicas, missingGrant } = state;
+  const { isReplica, interruption, lagMs = 0, replicas, missingGrant, missingRules } = state;
   const { role, maxLagMs = Number.POSITIVE_INFINITY, user } = expected;
   // A server that was promoted keeps the settings of its stopped replication.
   const isInterrupted = interruption !== undefined && !(role === 'primary' && interruption.isOnRequest);
@@ -20,6 +20,7 @@ export function troublesOf(state: ServerState, expected: Expected): readonly Mes
     !isInterrupted && lagMs > maxLagMs && say('login.lag', { lag: describeSpan(lagMs), limit: describeSpan(maxLagMs) }),
     lacksReplicas && say('login.few-replicas', { count: replicas, expected: expected.replicas }),
     missingGrant !== undefined && say('login.no-privilege', { user, statement: missingGrant }),
+    missingRules !== undefined && say('login.no-rules', { user, rules: missingRules }),
   ].filter((each) => each !== undefined && each !== false);
 }
 

@@ -4,7 +4,7 @@
 // Each question has a connection of its own. That proves that clients can log in, and a smart shutdown of PostgreSQL would wait for a
 // lasting one.
 import { createRedactor, type Millis, messageOf, printable } from '@reknit/base';
-import { cleaned, joined, type Said, say } from '@reknit/base/codes';
+import { cleaned, joined, type Message, type Said, say } from '@reknit/base/codes';
 import { textFrom } from '@reknit/config';
 import { ClientUnavailable } from '@reknit/databases';
 import type { Login, ProbeAnswer } from '@reknit/diagnosis';
@@ -63,6 +63,8 @@ export class LoginProber {
   #activity: { readonly at: Millis; readonly result: Promise<DatabaseActivity | undefined> } | undefined;
   /** When each open session was begun, the oldest first. */
   readonly #open: Set<{ readonly at: Millis }> = new Set();
+  /** When the first session was begun after the last one that has ended. */
+  #unansweredSince: Millis | undefined;
 
   constructor(login: Login, client: LoginClient, now: () => Millis = () => performance.now()) {
     this.#login = login;
@@ -72,13 +74,17 @@ export class LoginProber {
 
   ask(timeoutMs: Millis): Promise<ProbeAnswer> {
     return new Promise((resolve, reject) => {
-      let late = impaired(say('login.unusable', { reason: say('login.slow-files') }));
-      const timer = answerTimeout(timeoutMs, () => resolve(late));
+      let hasRead = false;
+      const unusable = (reason: Message | string): Promise<ProbeAnswer> =>
+        this.#withoutLogin(impaired(say('login.unusable', { reason })), timeoutMs);
+      const timer = answerTimeout(timeoutMs, () =>
+        resolve(hasRead ? timedOut('probe.no-answer', timeoutMs) : unusable(say('login.slow-files'))),
+      );
       const answer = this.#readAccess()
-        .finally(() => (late = timedOut('probe.no-answer', timeoutMs)))
+        .finally(() => (hasRead = true))
         .then(
           (access) => this.#askWith(access, timeoutMs),
-          (error: unknown) => this.#withoutLogin(impaired(say('login.unusable', { reason: messageOf(error) })), timeoutMs),
+          (error: unknown) => unusable(messageOf(error)),
         );
       void answer.then(resolve, reject).finally(() => timer.cancel());
     });
@@ -118,11 +124,13 @@ export class LoginProber {
   async #inSession<Result>(access: Access, work: (session: LoginSession) => Promise<Result>): Promise<Result> {
     const entry = { at: this.#now() };
     this.#open.add(entry);
+    this.#unansweredSince ??= entry.at;
     try {
       const session = await this.#client.open(access);
       return await work(session).finally(() => session.close());
     } finally {
       this.#open.delete(entry);
+      this.#unansweredSince = undefined;
     }
   }
 
@@ -152,13 +160,14 @@ export class LoginProber {
   }
 
   #afterFailure(failure: LoginFailure, error: string): ProbeAnswer {
-    const { user, address } = this.#login;
+    const { user, address, password } = this.#login;
     if (failure === 'refused') return this.#afterRefusal();
     if (failure === 'unreachable') return { outcome: 'silent', detail: error };
     // A server that has never answered may want TLS, or speak another protocol.
     if (failure === 'closed' && this.#hasAnswered) return answerOf('bad', say('login.closed'));
     if (failure === 'unusable') return impaired(say('login.unusable', { reason: error }));
-    if (failure === 'denied') return this.#reject(say('login.denied', { user, error }), DENIED_PAUSE_MS_MAX);
+    if (failure === 'denied')
+      return this.#reject(say(password ? 'login.denied' : 'login.no-password', { user, error }), DENIED_PAUSE_MS_MAX);
     if (failure === 'closed' || failure === 'incompatible') {
       // MySQL blocks a host after 100 broken handshakes without a login between them. With these pauses that takes centuries.
       const pauseMsMax = serverAt(address).isMysql ? Number.POSITIVE_INFINITY : DENIED_PAUSE_MS_MAX;
@@ -185,11 +194,13 @@ export class LoginProber {
     return this.#rejection.answer;
   }
 
-  /** Wrong settings must not hide a server that is gone. */
+  /** Wrong settings must not hide a server that is gone, or one that has left the last login unanswered. */
   async #withoutLogin(answer: ProbeAnswer, timeoutMs: Millis): Promise<ProbeAnswer> {
     this.#expectGreeting();
     const plain = await askTcp(this.#login.address, timeoutMs);
     if (plain.outcome === 'refused') return this.#afterRefusal();
+    const waitedMs = Math.round(this.#now() - (this.#unansweredSince ?? this.#now()));
+    if (waitedMs > timeoutMs) return timedOut('probe.no-answer', waitedMs);
     // An answer without a code is an error of this machine, such as a name that does not resolve.
     return plain.outcome === 'silent' && plain.code !== undefined ? plain : answer;
   }

@@ -72,9 +72,9 @@ function interruptionOf(source: Row): NonNullable<ServerState['interruption']> |
   const stopped = (['SQL', 'IO'] as const).filter((thread) => source[`Replica_${thread}_Running`] !== 'Yes');
   const failed = stopped.find((thread) => Number(source[`Last_${thread}_Errno`]) > 0);
   if (failed !== undefined) {
-    // The rest of the message quotes the data.
+    // The rest of the message quotes the data. The apostrophe of "Can't" begins no quote.
     const error = String(source[`Last_${failed}_Error`])
-      .replace(/['"][\s\S]*/, '…')
+      .replace(/(?!(?<=n)'t )['"][\s\S]*/, '…')
       .slice(0, 160);
     const values = { thread: failed, number: Number(source[`Last_${failed}_Errno`]), error };
     return { reason: say('login.thread-failed', values), isOnRequest: false };
@@ -165,7 +165,9 @@ export class MysqlClient implements LoginClient {
   }
 
   describe(error: unknown): string {
-    return Object(error).code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED' ? 'caching_sha2_password needs TLS' : messageOf(error);
+    if (Object(error).code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED') return 'caching_sha2_password needs TLS';
+    const method = /unknown plugin (?:client_)?(\w+)/.exec(messageOf(error))?.[1];
+    return method === undefined ? messageOf(error) : `the method ${method} is not supported`;
   }
 
   failureOf(error: unknown): LoginFailure | undefined {

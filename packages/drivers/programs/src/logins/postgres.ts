@@ -70,7 +70,8 @@ export class PostgresClient implements LoginClient {
     const { code = '', message = '', detail = '', severity } = Object(error) as Record<string, string | undefined>;
     if (/^(?:28|3D|42501)/.test(code)) return 'denied';
     if (severity === undefined) return message.startsWith('Connection terminated') ? 'closed' : undefined;
-    if (code === '53300') return 'full';
+    // A role or a database may have a limit of its own, while the server has room.
+    if (code === '53300') return /for (?:role|database) "/.test(message) ? 'busy' : 'full';
     // A standby without hot_standby says for ever that it accepts nobody yet.
     return /^57P0[1-3]$/.test(code) && !/hot.standby/i.test(detail) ? 'starting' : 'busy';
   }

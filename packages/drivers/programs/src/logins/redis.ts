@@ -16,6 +16,7 @@ import {
 import type { Access, LoginClient, LoginFailure, LoginSession, ServerState } from './contract.js';
 
 const SESSIONS_MAX = 1000;
+const RULES = '+info +ping +client|list +slowlog|get';
 
 /** Some policies evict only keys that expire. */
 function isOutOfMemory(info: Info): boolean {
@@ -32,8 +33,14 @@ function refusalIn(info: Info, cannotSave: boolean): ServerState['refusal'] {
   return info.min_slaves_good_slaves === '0' ? say('term.too-few-replicas') : undefined;
 }
 
-async function readState(connection: RedisConnection, user: string): Promise<ServerState> {
-  const info = parseInfo(await connection.send(['INFO']));
+const isForbidden = (answer: unknown): boolean => messageOf(answer).includes('NOPERM');
+
+async function readState(connection: RedisConnection): Promise<ServerState> {
+  const text = await connection
+    .send(['INFO'])
+    .catch((error: unknown) => (isForbidden(error) ? undefined : Promise.reject(error)));
+  if (text === undefined) return { isReplica: undefined, isReadOnly: false, missingRules: RULES };
+  const info = parseInfo(text);
   if (isLoading(info)) throw new RedisError('refused', 'LOADING it is loading its data');
   // PING is refused whenever a write would be because of the disk.
   const pong = await connection.send(['PING']).catch(messageOf);
@@ -43,7 +50,7 @@ async function readState(connection: RedisConnection, user: string): Promise<Ser
     ...{ isReplica, isReadOnly: isReplica, refusal: refusalIn(info, String(pong).includes('MISCONF')) },
     interruption: isReplica && !isStreaming(info) ? { reason, isOnRequest: false } : undefined,
     replicas: Object.entries(info).filter(([name, line]) => /^slave\d+$/.test(name) && line?.includes('state=online')).length,
-    ...(String(pong).includes('NOPERM') && { missingGrant: `ACL SETUSER ${user} +ping` }),
+    ...(isForbidden(pong) && { missingRules: RULES }),
   };
 }
 
@@ -76,7 +83,7 @@ export class RedisClient implements LoginClient {
     const endpoint = 'path' in to ? { address: to.path, port: 0 } : { address: to.host, port: to.port };
     const connection = new RedisConnection({ ...endpoint, tls }, () => [{ user, password }]);
     return {
-      state: () => readState(connection, user),
+      state: () => readState(connection),
       activity: () => readActivity(connection),
       close: () => connection.close(),
     };
@@ -92,7 +99,7 @@ export class RedisClient implements LoginClient {
     const { kind, message, detailCode } = error;
     if (kind === 'unreachable') return /closed/i.test(message) ? 'closed' : undefined;
     if (kind === 'closed') return 'closed';
-    if (kind === 'password' || /NOPERM|NOAUTH|DENIED|refuses AUTH/.test(message)) return 'denied';
+    if (kind === 'password' || /NOAUTH|DENIED|refuses AUTH/.test(message)) return 'denied';
     return message.startsWith('LOADING') ? 'starting' : detailCode === 'error.too-many-clients' ? 'full' : 'busy';
   }
 }

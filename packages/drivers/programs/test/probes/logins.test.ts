@@ -5,11 +5,13 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { say } from '@reknit/base/codes';
 import type { Login } from '@reknit/diagnosis';
-import { expect, onTestFinished, test } from 'vitest';
+import { guardedFs } from '@reknit/linux/guarded-fs';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { scratchDirectory } from '../../../../../tests/support/scratch.js';
 import type { LoginClient, LoginFailure, ServerState } from '../../src/logins/contract.js';
 import { troublesOf } from '../../src/logins/judge-server.js';
 import { LoginProber } from '../../src/logins/login-prober.js';
+import { PostgresClient } from '../../src/logins/postgres.js';
 import { ReplayLag } from '../../src/logins/replay-lag.js';
 
 const PRIMARY: ServerState = { isReplica: false, isReadOnly: false, replicas: 1 };
@@ -57,7 +59,7 @@ test('the lag of a replay is the age of the oldest WAL that waits, however long 
   expect(looks.map(([received, replayed, at]) => lag.note(received, replayed, at))).toEqual([0, 0, 10, 20, 0]);
 });
 
-async function proberAt(kind: LoginClient['server'] = 'PostgreSQL') {
+async function proberAt(kind: LoginClient['server'] = 'PostgreSQL', fields: Partial<Login> = {}) {
   const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
@@ -76,7 +78,11 @@ async function proberAt(kind: LoginClient['server'] = 'PostgreSQL') {
     failureOf: () => world.failure as LoginFailure,
   };
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const prober = new LoginProber({ server: 'postgres', address, user: 'reknit', password: { file } }, client, () => world.now);
+  const prober = new LoginProber(
+    { server: 'postgres', address, user: 'reknit', password: { file }, ...fields },
+    client,
+    () => world.now,
+  );
   return { world, ask: (timeoutMs = 60_000) => prober.ask(timeoutMs) };
 }
 
@@ -114,6 +120,35 @@ test('a missing file of the password is told, and nothing is tried', async () =>
   writeFileSync(world.file, '');
   expect(await ask()).toMatchObject({ outcome: 'good', isImpaired: true, detail: expect.stringContaining('is empty') });
   expect(world.attempts).toBe(0);
+});
+
+test('a password that cannot be read does not end the failure of a server that hangs', async () => {
+  const { world, ask } = await proberAt();
+  world.failure = 'hang';
+  while (world.attempts === 0) await ask(20);
+  writeFileSync(world.file, '');
+  world.now = 70_000;
+  expect((await ask()).outcome).toBe('silent');
+});
+
+test('a file that hangs does not hide a server that is gone', async () => {
+  const { world, ask } = await proberAt();
+  const open = vi.spyOn(guardedFs.promises, 'open').mockReturnValue(new Promise(() => undefined));
+  onTestFinished(() => open.mockRestore());
+  expect(await ask(500)).toMatchObject({ outcome: 'good', code: 'login.unusable' });
+  await once(world.server.close(), 'close');
+  expect((await ask(500)).outcome).toBe('refused');
+});
+
+test('a refused login without a password says that the probe has none', async () => {
+  const { world, ask } = await proberAt('Redis', { password: undefined });
+  world.failure = 'denied';
+  expect((await ask()).code).toBe('login.no-password');
+});
+
+test("the limit of a role's connections is not told as that of PostgreSQL", () => {
+  const failureOf = (message: string) => new PostgresClient().failureOf({ code: '53300', severity: 'FATAL', message });
+  expect(['sorry, too many clients already', 'too many connections for role "reknit"'].map(failureOf)).toEqual(['full', 'busy']);
 });
 
 test('handshakes that MySQL counts against the host stay far below its limit of 100 for ten years', async () => {
