@@ -22,6 +22,12 @@ test.each([
   ['a large disk at 98 %', 4000, () => 3920],
   ['a backup of an hour that takes half of the room', 100, (second: number) => 40 + (second < HOUR ? (30 * second) / HOUR : 0)],
   ['one large copy, and a slow log after it', 100, (second: number) => (second < 60 ? 10 : 85 + second / 1e7)],
+  ['a copy of 15 s that takes half of the room', 100, (second: number) => 60 + (20 * Math.min(15, second)) / 15],
+  [
+    'a small copy of 15 s after a large one',
+    100,
+    (second: number) => (second < 60 ? 10 : 80 + Math.min(3, Math.max(0, second - 600) / 5)),
+  ],
 ])('%s is no trouble', (_name, size, usedAt) => expect(troublesOf(size, 3 * HOUR, usedAt)).toEqual([]));
 
 test('a runaway log is told with the time that is left, and then the full disk', () => {
@@ -29,6 +35,11 @@ test('a runaway log is told with the time that is left, and then the full disk',
   expect([filling?.trouble, full?.trouble, others]).toEqual(['filling', 'full', []]);
   expect(filling!.leftMs! / 1000).toBeCloseTo(full!.second - filling!.second, -2);
   expect(filling!.leftMs).toBeGreaterThan(15 * MINUTE * 1000);
+});
+
+test.each([0, 1, 2, 3, 4])('a writer that begins %d s after a sample, and takes most of a disk in 17 s, is told', (delay) => {
+  const changes = changesOf(100, 2 * MINUTE, (second) => Math.min(84, 4.8 * Math.max(0, second - 10 - delay)));
+  expect(changes.map(({ trouble }) => trouble)).toEqual(['filling']);
 });
 
 test.each([

@@ -8,6 +8,8 @@ const HOUR_MS: Millis = 3_600_000;
 const DAY_MS: Millis = 24 * HOUR_MS;
 /** The last scale finds a disk that gains one kept dump each night. */
 const PERIODS_MS: readonly Millis[] = [5000, 60_000, HOUR_MS / 4, 4 * HOUR_MS, DAY_MS];
+/** A fast writer takes most of the room before the shortest of those scales has enough points. */
+const BURST = { periodMs: 5000, points: 4 };
 /** A trend is extrapolated to this many times the span over which it was seen, and no further than a long weekend. */
 const HORIZON = { spans: 20, msMax: 3 * DAY_MS };
 /** No backup writes for this long, so such growth needs no other sign. */
@@ -42,6 +44,7 @@ export class DiskHistory {
   nearlyFullSince: number | undefined;
   readonly #unit: DiskUnit;
   readonly #trend: Trend = new Trend(PERIODS_MS);
+  readonly #burst: Trend = new Trend([BURST.periodMs], BURST.points);
   /** The most that was free in each hour of the last day. */
   #hours: { readonly at: number; free: number }[] = [];
   /** The least that was free since space was last freed. */
@@ -58,12 +61,16 @@ export class DiskHistory {
   add({ used, limit }: UsedOfLimit, at: number): void {
     const [free, { full, low }] = [limit - used, LEVELS[this.#unit](limit)];
     this.#trend.add(used, at);
+    this.#burst.add(used, at);
     this.#noteRoom(free, at);
     this.#noteRelief(free, low, at);
     this.nearlyFullSince = used >= NEARLY_FULL * limit ? (this.nearlyFullSince ?? at) : undefined;
     this.#isLow = free <= (this.#isLow ? 2 * low : low);
-    const isShort = this.#isLow || (this.#isBelowUsual(free, at) && (free <= 2 * low || this.#hasLostMostRoom(free, limit)));
-    const growth = this.#trend.growths.findLast(
+    const isUnusual = this.#isBelowUsual(free, at);
+    const hasLostRoom = isUnusual && this.#hasLostMostRoom(free, limit);
+    const isShort = this.#isLow || hasLostRoom || (isUnusual && free <= 2 * low);
+    const bursts = hasLostRoom ? this.#burst.growths.filter(({ from, to }) => to - from >= free) : [];
+    const growth = [...bursts, ...this.#trend.growths].findLast(
       (each) =>
         (isShort || each.spanMs >= LASTING_MS) && timeLeft(each, free) <= Math.min(HORIZON.spans * each.spanMs, HORIZON.msMax),
     );

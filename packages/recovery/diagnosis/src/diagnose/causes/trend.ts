@@ -14,9 +14,11 @@ export interface Growth {
 
 export class Trend {
   readonly #periodsMs: readonly Millis[];
+  readonly #pointCount: number;
   readonly #scales: readonly { readonly at: number; value: number }[][];
 
-  constructor(periodsMs: readonly Millis[] = PERIODS_MS) {
+  constructor(periodsMs: readonly Millis[] = PERIODS_MS, pointCount: number = POINTS) {
+    this.#pointCount = pointCount;
     this.#periodsMs = periodsMs;
     this.#scales = periodsMs.map(() => []);
   }
@@ -26,7 +28,7 @@ export class Trend {
       const last = points.at(-1);
       // A timer may come a little early.
       if (last !== undefined && at - last.at < this.#periodsMs[scale]! - 500) last.value = Math.min(last.value, value);
-      else if (points.push({ at, value }) > POINTS) points.shift();
+      else if (points.push({ at, value }) > this.#pointCount) points.shift();
     }
   }
 
@@ -34,9 +36,9 @@ export class Trend {
   get growths(): readonly Growth[] {
     return this.#scales
       .flatMap((points) => {
-        const [first, last] = [points[0], points[POINTS - 1]];
+        const [first, last] = [points[0], points[this.#pointCount - 1]];
         if (first === undefined || last === undefined || last.value <= first.value) return [];
-        const stepMin = (last.value - first.value) / POINTS / 4;
+        const stepMin = (last.value - first.value) / this.#pointCount / 4;
         const isSteady = points.every(({ value }, at) => at === 0 || value - points[at - 1]!.value >= stepMin);
         return isSteady ? [{ since: first.at, spanMs: last.at - first.at, from: first.value, to: last.value }] : [];
       })
