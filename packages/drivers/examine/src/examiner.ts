@@ -417,10 +417,19 @@ export class Examiner {
       const onAnswers = (answers: Answers, at: number): void => {
         if (habits.kind !== 'database') logs.outcomes.addAnswers(answers, at);
       };
-      return { subject, sockets, hasInnerCheck, onAnswers };
+      return { subject, sockets, hasInnerCheck, onAnswers, isCallerServing: () => this.#hasServingCaller(component.name) };
     });
     this.#listeners.follow(instances, this.#stamp());
     if (isDue) this.#listeners.look(this.#stamp());
+  }
+
+  #hasServingCaller(component: string): boolean {
+    const since = this.#stamp() - 2 * SAMPLE_EVERY_MS;
+    return this.#recorders.keys().some((subject) => {
+      const evidence = this.clientEvidence(subject);
+      const serves = evidence.every(({ treatment }) => treatment === 'serves') && evidence.some(({ at }) => at >= since);
+      return serves && this.traffic(subject)?.callees?.includes(component);
+    });
   }
 
   async #sample(): Promise<void> {

@@ -41,7 +41,7 @@ export function looksAt(
     const connections = all
       .filter((entry) => entry.state !== 'listening' && own.some(({ host }) => host === 0 || host === entry.host))
       .map((entry): Connection => {
-        const { id, inode, unread, packetsIn, packetsOut, receivedAgoMs, sentAgoMs } = entry;
+        const { id, inode, unread, packetsIn, packetsOut, receivedAgoMs, sentAgoMs, ackedBytes } = entry;
         const state = entry.state === 'closed' ? 'closed' : inode === 0 ? 'queued' : 'open';
         return {
           id,
@@ -51,6 +51,7 @@ export function looksAt(
           packetsOut,
           receivedAgoMs,
           sentAgoMs,
+          ackedBytes,
           isCheck: isCheck(entry),
         };
       });

@@ -20,6 +20,8 @@ export interface ListeningInstance {
   readonly hasInnerCheck: boolean;
   /** It is called after each look at its listeners. */
   onAnswers?(answers: Answers, at: number): void;
+  /** It is asked only while a Unix socket that has failed shows no client. */
+  isCallerServing?(): boolean;
 }
 
 interface Listener extends Pick<SocketEntry, 'inode' | 'name'> {
@@ -94,7 +96,7 @@ export class ListenerWatch {
       (followed.instance.hasInnerCheck && entry.isLoopback) ||
       (typeof entry.name === 'number' && this.#own.has(entry.remotePort, entry.name));
     const looks = looksAt(followed.listeners, reading, isCheck);
-    followed.history.review(looks, at);
+    followed.history.review(looks, at, followed.instance.isCallerServing);
     followed.instance.onAnswers?.(followed.history.answers, at);
     if (looks.some(({ queued, connections }) => queued > 0 || connections.some((each) => !each.isCheck))) network.activeAt = at;
     // Its process is gone, and its network must not be kept in existence.

@@ -14,6 +14,8 @@ interface Request {
   readonly accepted?: number;
   readonly answered?: number;
   readonly closed: number;
+  /** Its client had left before the answer, or has reset the connection without acknowledging it. */
+  readonly isUnacked?: boolean;
   readonly port?: number;
   readonly isCheck?: boolean;
 }
@@ -39,7 +41,8 @@ function connectionOf(request: Request, id: number, second: number): readonly Co
   const state = age === closed ? 'closed' : age < accepted ? 'queued' : 'open';
   const packetsOut = Number(age >= answered);
   const [receivedAgoMs, sentAgoMs] = [1000 * age, 1000 * (packetsOut ? age - answered : age)];
-  return [{ id, state, unread: state === 'queued' ? 80 : 0, packetsIn: 1, packetsOut, receivedAgoMs, sentAgoMs, isCheck }];
+  const [unread, ackedBytes] = [state === 'queued' ? 80 : 0, request.isUnacked ? 0 : 100 * packetsOut];
+  return [{ id, state, unread, packetsIn: 1, packetsOut, receivedAgoMs, sentAgoMs, ackedBytes, isCheck }];
 }
 
 function lookAt(requests: readonly Request[], second: number, name = 80): ListenerLook {
@@ -51,13 +54,13 @@ function lookAt(requests: readonly Request[], second: number, name = 80): Listen
 type Looks = (second: number) => readonly ListenerLook[];
 
 /** Returns the first failure with its second, and the last evidence. */
-function follow(traffic: readonly Request[] | Looks, seconds = 300) {
+function follow(traffic: readonly Request[] | Looks, seconds = 300, isCallerServing?: () => boolean) {
   const looks: Looks =
     typeof traffic === 'function' ? traffic : (second) => [80, 81].map((port) => lookAt(traffic, second, port));
   const history = new ListenerHistory();
   let failure: (ClientEvidence & { second: number }) | undefined;
   for (let second = 0; second <= seconds; second += 5) {
-    history.review(looks(second), START + 1000 * second);
+    history.review(looks(second), START + 1000 * second, isCallerServing);
     const [evidence] = history.evidence;
     if (evidence !== undefined && evidence.treatment !== 'serves') failure ??= { ...evidence, second };
   }
@@ -70,6 +73,16 @@ describe('a failure that begins after a minute is found within 40 s', () => {
     ['the only client waits in the queue', every(60, 61, 1, NOT_ACCEPTED), 'clients.not-accepted'],
     ['clients give up after 2 s', every(60, 300, 1, { closed: 2 }), 'clients.gave-up'],
     ['one client gives up after 10 s, and tries again', every(60, 300, 10.5, { closed: 10 }), 'clients.gave-up'],
+    [
+      'clients give up after 3 s, and are answered then',
+      every(60, 300, 1, { answered: 3, closed: 3.001, isUnacked: true }),
+      'clients.gave-up',
+    ],
+    [
+      'clients give up after 10 s, and are answered then',
+      every(60, 300, 1, { answered: 10, closed: 10.001, isUnacked: true }),
+      'clients.gave-up',
+    ],
     ['clients wait for a minute', every(60, 300, 1, { closed: 60 }), 'clients.unanswered'],
     ['connections are closed at once', every(60, 300, 1, { closed: 0.001 }), 'clients.turned-away'],
     [
@@ -95,6 +108,8 @@ describe('nothing fails', () => {
   test.each<[string, readonly Request[]]>([
     ['when the clients go away', []],
     ['in a pause of 15 s', [...every(60, 75, 1, { accepted: 15, answered: 15, closed: 15.1 }), ...every(75, 300, 1, QUICK)]],
+    ['when every answer takes 3 s', every(60, 300, 1, { answered: 3, closed: 3.001 })],
+    ['when clients reset the connection after a quick answer', every(60, 300, 1, { ...QUICK, isUnacked: true })],
     ['while a long queue moves', OVERLOAD],
     ['while only its usual long polls go on, and their clients give up', fivePollers(0, { closed: 10 })],
     ['when long polls come for the first time', fivePollers(60, { answered: 55, closed: 55.1 })],
@@ -110,6 +125,20 @@ describe('nothing fails', () => {
     ],
     ['when a port that never answers gets data', every(0, 300, 1, { closed: 1, port: 81 })],
   ])('%s', (_, requests) => expect(follow([...HEALTHY, ...requests]).failure).toBeUndefined());
+});
+
+test('a goodbye that reaches no client of an idle connection is no abandoned request', () => {
+  const idle = (second: number): readonly Connection[] =>
+    Array.from({ length: 40 }, (_, index) => ({ id: 1000 + index, endsAt: 65 + index })).flatMap(({ id, endsAt }) => {
+      const [isClosed, ageMs] = [second >= endsAt, 1000 * Math.min(second, endsAt)];
+      const sent = isClosed
+        ? ({ state: 'closed', packetsOut: 2, sentAgoMs: 0 } as const)
+        : ({ state: 'open', packetsOut: 1, sentAgoMs: ageMs } as const);
+      return second - 5 >= endsAt ? [] : { id, unread: 0, packetsIn: 1, receivedAgoMs: ageMs, ackedBytes: 100, ...sent };
+    });
+  const looks: Looks = (second) =>
+    [lookAt(HEALTHY, second)].map((look) => ({ ...look, connections: [...look.connections, ...idle(second)] }));
+  expect(follow(looks).failure).toBeUndefined();
 });
 
 test('a service is serving only if it answers others than its probe', () => {
@@ -181,6 +210,28 @@ describe('a Unix socket', () => {
     );
     expect(follow(looks)).toMatchObject({ failure: { second: 85 }, last: { treatment: 'serves', at: START + 200_000 } });
   });
+  /** It hangs after a minute, and is restarted in second 120. */
+  const restarted = (queuedAfter: (second: number) => number): Looks => {
+    const looks = unix(
+      (second) => (second < 120 ? Math.max(0, second - 60) : queuedAfter(second - 120)),
+      () => 1,
+    );
+    return (second) => looks(second).map((look) => ({ ...look, identity: second < 120 ? 1 : 2 }));
+  };
+  test('serves 20 s after its restart if its queue is empty and its caller serves', () =>
+    expect(
+      follow(
+        restarted(() => 0),
+        200,
+        () => true,
+      ).last,
+    ).toMatchObject({ treatment: 'serves', at: START + 140_000 }));
+  test.each<[string, (second: number) => number, boolean]>([
+    ['its caller has no clients', () => 0, false],
+    ['its queue fills again, while its caller serves other paths', (second) => Math.max(0, second - 10), true],
+  ])('does not serve after its restart if %s', (_, queuedAfter, isCallerServing) =>
+    expect(follow(restarted(queuedAfter), 145, () => isCallerServing).last).toMatchObject({ treatment: 'fails-all' }),
+  );
   test('does not fail while it accepts from a growing queue', () =>
     expect(
       follow(

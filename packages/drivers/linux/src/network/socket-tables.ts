@@ -26,6 +26,8 @@ export interface SocketEntry {
   readonly packetsOut: number;
   readonly receivedAgoMs: Millis;
   readonly sentAgoMs: Millis;
+  /** How much of what was sent the other end has acknowledged, modulo 2^32. A Unix socket has no such count. */
+  readonly ackedBytes?: number;
   /** The clients in the queue of a Unix listener that have closed their end. */
   readonly abandoned?: number;
 }
@@ -100,6 +102,7 @@ function tcpEntry(message: Buffer): SocketEntry {
     packetsOut: field(156),
     receivedAgoMs: field(52),
     sentAgoMs: field(44),
+    ackedBytes: field(120),
   };
 }
 

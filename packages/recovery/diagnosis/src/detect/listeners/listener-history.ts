@@ -13,6 +13,7 @@ import {
   sayListener,
   sumOfAnswers,
   wasAbandoned,
+  withoutLostAnswer,
 } from './listener-look.js';
 import { OpenRequests } from './open-requests.js';
 
@@ -46,14 +47,21 @@ class Listener {
   servedAt = 0;
   #sentAt = 0;
   #untriedSince: number | undefined;
+  /** It has failed, and has not served since. */
+  #isUnproven = false;
+  /** When a client last waited in its queue, or else when it was opened. */
+  #queuedAt = 0;
   #queue: AcceptQueue = new AcceptQueue();
   readonly #requests: OpenRequests = new OpenRequests();
 
-  review(look: ListenerLook): void {
-    const { at, connections } = look;
-    const before = this.last?.identity === look.identity ? this.last : undefined;
+  review(seen: ListenerLook, isCallerServing: () => boolean): void {
+    const { at } = seen;
+    const before = this.last?.identity === seen.identity ? this.last : undefined;
     if (before === undefined) this.#noteNewListener(at);
+    if (before === undefined || seen.queued > 0) this.#queuedAt = at;
     const earlier = new Map(before?.connections.map((each) => [each.id, each]));
+    const connections = seen.connections.map((each) => withoutLostAnswer(each, earlier.get(each.id)));
+    const look = { ...seen, connections };
     const sinceMs = Math.min(STALL_MS, at - (this.last?.at ?? at));
     const answered = connections.filter((each) => hasAnswer(each, earlier.get(each.id), sinceMs));
     const answers = answered.length;
@@ -67,8 +75,12 @@ class Listener {
     const ofQueue = this.#queue.review(before, look, past);
     // A Unix socket shows no answers, and a receiver of logs gives none. All that shows their recovery is a queue that moves again.
     const hasResumed = !past.hasAnswered && before !== undefined && this.failure !== undefined && !ofQueue;
-    if (answers > 0 || hasResumed) [this.servedAt, this.#untriedSince] = [at, undefined];
+    // The queue of a new Unix socket never shows a client that is served at once, so the caller in front of it is the witness.
+    const isVouchedFor =
+      this.#isUnproven && typeof look.name === 'string' && at - this.#queuedAt >= STALL_MS && isCallerServing();
+    if (answers > 0 || hasResumed || isVouchedFor) [this.servedAt, this.#untriedSince, this.#isUnproven] = [at, undefined, false];
     this.failure = ofQueue ?? ofRequests;
+    this.#isUnproven ||= this.failure !== undefined;
     this.last = look;
   }
 
@@ -87,12 +99,15 @@ export class ListenerHistory {
   /** The listener whose failure was given last, until it serves again. The answers of another one do not end that. */
   #failed: { readonly listener: Listener; readonly at: number } | undefined;
 
-  /** @param looks one for each listener that the service has now, all of the same moment */
-  review(looks: readonly ListenerLook[], at: number): void {
+  /**
+   * @param looks one for each listener that the service has now, all of the same moment
+   * @param isCallerServing whether a service that calls this one serves its own clients now
+   */
+  review(looks: readonly ListenerLook[], at: number, isCallerServing: () => boolean = () => false): void {
     for (const [name, { last }] of this.#listeners) if (at - (last?.at ?? 0) > REMEMBERED_MS) this.#listeners.delete(name);
     const present = looks.flatMap((look) => {
       if (!this.#listeners.has(look.name) && this.#listeners.size < LISTENERS_MAX) this.#listeners.set(look.name, new Listener());
-      this.#listeners.get(look.name)?.review(look);
+      this.#listeners.get(look.name)?.review(look, isCallerServing);
       return this.#listeners.get(look.name) ?? [];
     });
     this.answers = sumOfAnswers(present.map(({ answers }) => answers));

@@ -12,6 +12,8 @@ export interface Connection {
   readonly packetsOut: number;
   readonly receivedAgoMs: Millis;
   readonly sentAgoMs: Millis;
+  /** How much of what was sent has reached the client. */
+  readonly ackedBytes?: number | undefined;
   /** A probe or a health check has made it. */
   readonly isCheck?: boolean | undefined;
 }
@@ -66,6 +68,20 @@ export const isOwed = ({ packetsIn, packetsOut, receivedAgoMs, sentAgoMs }: Conn
 /** It has ended, and its last request had no answer. */
 export const wasAbandoned = (each: Connection): boolean =>
   each.state === 'closed' && isOwed(each) && (each.packetsOut === 0 || each.receivedAgoMs >= PATIENCE_MS);
+
+/**
+ * Some servers still answer a client that has given up, as Caddy does while its backend hangs. Nobody acknowledges that, so the
+ * request counts as abandoned. What a server sends unasked to end an idle connection is left as it is.
+ * @param before the same connection at the last look
+ */
+export function withoutLostAnswer(each: Connection, before: Connection | undefined): Connection {
+  const { packetsOut = 0, ackedBytes = 0 } = before ?? {};
+  if (each.state !== 'closed' || each.packetsOut <= packetsOut || each.ackedBytes !== ackedBytes) return each;
+  const waitedMs = Math.max(each.receivedAgoMs - each.sentAgoMs, before?.receivedAgoMs ?? 0);
+  if (before === undefined ? waitedMs < PATIENCE_MS : !isOwed(before)) return each;
+  const receivedAgoMs = Math.max(PATIENCE_MS, waitedMs);
+  return { ...each, packetsOut, receivedAgoMs, sentAgoMs: receivedAgoMs + PATIENCE_MS };
+}
 
 export const sayListener = (name: ListenerLook['name']): Message =>
   typeof name === 'number' ? say('clients.port', { port: name }) : say('clients.socket', { path: name });
