@@ -146,6 +146,24 @@ it('tells a file without its directory that the watch runs', async () => {
   expect(await said('cd bare; reknit apply -f extra.yaml')).toContain('reknit watch --print');
 });
 
+it('calls a found service down once a file gives it a mistyped name, and a removed container stopped', async () => {
+  const typos =
+    'components: { nginx: { unit: ngnix }, shop-web: { container: shop/wep }, shop-worker: { container: shop/worker } }';
+  await machine.run(`cd bare; printf 'data: /var/lib/reknit-watch\\nwatch: true\\n' >plain.yaml
+    (cat plain.yaml; echo '${typos}') >typo.yaml; reknit apply -f typo.yaml || true; docker rm -f $(docker ps -qf name=shop.worker)`);
+  const showsTypos = async (): Promise<void> => {
+    const status = await said('reknit status');
+    expect(status).toMatch(/down +nginx: .*systemd knows no ngnix/);
+    expect(status).toMatch(/down +shop-web: .*Docker knows no shop\/wep/);
+    expect(status).toMatch(/stopped +shop-worker: /);
+  };
+  await vi.waitFor(showsTypos, SOON);
+  await machine.run('reknit down; reknit watch -d || true');
+  await vi.waitFor(showsTypos, SOON);
+  await machine.run('reknit apply -f bare/plain.yaml --yes');
+  await vi.waitFor(async () => expect(await conditionsOf(machine)).toMatchObject({ nginx: 'ok', 'shop-web': 'ok' }), SOON);
+});
+
 it('pages the reason for a mistyped name, and says how to end a forgotten watch', async () => {
   const own = new Deployment(machine, '/root/own');
   await own.declare({ web: { unit: 'ngnix' } });

@@ -122,7 +122,7 @@ export class OwnedDriver implements ExternalDriver {
     managed.notReady = await this.#whyNotReady(subject, service, living.since);
     if (managed.notReady !== undefined || service.living !== living) return undefined;
     this.#detect(subject);
-    return { process: living.process, bootId: living.id, incarnation: subject };
+    return { process: living.process, bootId: living.id, incarnation: service.service.name };
   }
 
   probe(subject: string): Promise<Probe> {

@@ -116,9 +116,9 @@ export class OwnedService {
     const isOverdue = standing.state === 'pending' && this.#now - this.#changedAt > pendingMsMax(this.#declaration);
     const isProbed = this.#hasProbe || this.#declaration?.hasHealthCheck === true;
     const restartsInSteps = this.service.kind === 'container';
-    const { main } = this;
+    const [{ main }, service] = [this, this.service.name];
     const [version, risk, { stoppedMs }] = [this.#version, this.#risk, this.#stopClock];
-    return { version, invocation, main, isOverdue, isProbed, restartsInSteps, risk, stoppedMs, ...standing };
+    return { version, service, invocation, main, isOverdue, isProbed, restartsInSteps, risk, stoppedMs, ...standing };
   }
 
   /** Its invocation, if that is the one that the engine watches and it has not ended. */
@@ -406,7 +406,8 @@ export class OwnedService {
     const { living, latest } = this.#invocations;
     if (living !== undefined && living !== before) void this.#findLogs(living);
     const isRestart = before !== undefined && latest?.id !== before.id && latest?.by === 'operator';
-    if (isRestart && !this.#isRestarting) this.#changes.noteRestart(this.#options.stamp());
+    // The runs of a timer's job are no restarts.
+    if (isRestart && !this.#isRestarting && state.timed === undefined) this.#changes.noteRestart(this.#options.stamp());
   }
 
   #followInstead(name: string): void {

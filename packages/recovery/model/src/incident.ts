@@ -25,7 +25,7 @@ export const SHARDS_SUBJECT = 'shards';
 export interface Boot {
   readonly process: ProcessIdentity;
   readonly bootId: string;
-  /** The incarnation of its data directory. */
+  /** The incarnation of its data directory, or the name of its unit or container. */
   readonly incarnation: string;
 }
 

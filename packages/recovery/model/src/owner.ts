@@ -18,6 +18,8 @@ export type OwnerState = 'running' | 'pending' | 'stopped' | 'finished' | 'faile
 export interface OwnerReport {
   /** It rises with each change. */
   readonly version: number;
+  /** The name under which its owner is asked for it. Each of its boots has this as its `incarnation`. */
+  readonly service: string;
   readonly state: OwnerState;
   readonly reason: Said;
   /** The owner's command that starts it, or tells more. */

@@ -32,11 +32,11 @@ export function begin(step: Step, left: Incident | undefined): void {
 /** Takes up the next invocation, or else stays down for the owner's reason. */
 export function follow(step: Step): void {
   const report = step.view.owner()!;
-  const { boot, exits, halt } = step.memory;
+  const { halt } = step.memory;
   if (report.invocation !== undefined) return adopt(step, report.invocation);
   if (report.state === 'failed') return failed(step, report);
   // `compose down` removes a container. A name that the owner has never known is a mistake.
-  const wasRemoved = report.state === 'missing' && (boot !== undefined || exits.length > 0);
+  const wasRemoved = report.state === 'missing' && hasRunAs(step, report.service);
   const isStopped = report.state === 'stopped' || report.state === 'finished' || wasRemoved;
   if (!isStopped) return stayDown(step, 'held', report);
   if (!wasRemoved && report.restartsInSteps === true && wasLeftDown(step)) return starts.halt(step, halt ?? interrupted(step));
@@ -44,6 +44,10 @@ export function follow(step: Step): void {
   if (halt !== undefined) step.journal({ kind: 'halt', subject: step.subject, halt: null });
   stayDown(step, report.state === 'finished' ? 'finished' : 'parked', report);
 }
+
+/** A file may have given the subject another service since its last boot. Older agents wrote the subject in the place of that name. */
+const hasRunAs = ({ subject, memory: { boot, exits } }: Step, service: string): boolean =>
+  boot === undefined ? exits.length > 0 : boot.incarnation === service || boot.incarnation === subject;
 
 /** Nothing tells whether the last agent's restart has stopped it, or somebody else. So it is paged, and not started. */
 function wasLeftDown({ state, open, memory: { halt } }: Step): boolean {
