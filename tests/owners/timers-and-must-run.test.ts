@@ -7,7 +7,7 @@ import { job, service, timer, writeUnits } from './unit-files.js';
 
 /** A run hangs after a minute at the earliest, and is paged half a minute later. */
 const LATE = { timeout: 150_000, interval: 2000 };
-const JOBS = ['dump', 'sync', 'report', 'slow'];
+const JOBS = ['dump', 'feed', 'sync', 'report', 'slow'];
 const MUST_RUN = KINDS.flatMap((kind) => ['crashing', 'stopped'].map((role) => ({ kind, name: `${role}-${kind}` })));
 
 interface Page {
@@ -27,6 +27,7 @@ beforeAll(async () => {
   machine = await Machine.boot({ services: ['docker'], images: ['app'] });
   deployment = new Deployment(machine, '/root/all');
   const script = `echo >>/srv/$1.runs; while [ -e /srv/$1.slow ]; do sleep 1; done
+    [ ! -e /srv/$1.locked ] || { echo another run has the lock >&2; exit 1; }
     [ ! -e /srv/$1.broken ] || { cat /etc/$1.conf; exit 3; }`;
   await machine.write('/srv/job.sh', script);
   await writeUnits(machine, {
@@ -79,11 +80,22 @@ describe.concurrent('one agent', { timeout: 400_000 }, () => {
     // The other test's page takes half a minute, in which a run that has only begun must not end this one.
     await isPaged('report', /report\.timer/);
     await deployment.shows('dump', { state: 'down' });
+    expect(await deployment.reknit('why dump')).not.toContain('requested restart');
     expect((await pagesOf('dump')).filter(({ text }) => text.startsWith('resolved'))).toEqual([]);
     await machine.run('rm /srv/dump.slow');
     await isPaged('dump', /^resolved/);
     // A cause that is found late follows under the same incident.
     expect(new Set((await pagesOf('dump')).map(({ incident }) => incident)).size).toBe(1);
+  });
+
+  it('corrects the page of a killed run if the next one fails for another reason', async () => {
+    await machine.run(
+      'touch /srv/feed.slow; systemctl start --no-block feed; until [ -e /srv/feed.runs ]; do sleep 0.2; done; systemctl kill -s KILL feed',
+    );
+    await isPaged('feed', /SIGKILL/);
+    await machine.write('/srv/feed.locked', '');
+    await machine.run('rm /srv/feed.slow; ! systemctl start feed');
+    await isPaged('feed', /^correction.*another run has the lock/s);
   });
 
   it('warns of an enabled timer until it is active again', async () => {

@@ -6,6 +6,7 @@ import { createWorld } from '@reknit/runtime/simulated';
 import { describe, expect, it } from 'vitest';
 import { components, failing } from '../../engine/test/support/components.js';
 import { fleet, hostsOf } from '../../engine/test/support/fleet.js';
+import { ManualClock } from '../../engine/test/support/manual-clock.js';
 import { MemoryDisk } from '../../engine/test/support/memory-disk.js';
 import { PageDelivery } from '../src/pages/delivery.js';
 
@@ -86,6 +87,26 @@ describe('a page', () => {
     await world.clock.advance(60_000);
     expect(a.got[0]?.text).toMatch(/\nsince {4}\S+ UTC \(\d+ s ago\)/);
     expect(b.got[0]?.text).toMatch(/\nsince {4}\S+ UTC; this page was written 3\d s ago/);
+  });
+
+  it('of an outage follows the return of its channel within 20 s, and is tried rarely once the outage is over', async () => {
+    const clock = new ManualClock();
+    const runtime = { ...createWorld({ seed: 'pager' }).machine('a').boot(), clock, disk: new MemoryDisk() };
+    let tries = 0;
+    const channel = { name: 'a', send: () => Promise.reject(new Error(`try ${++tries} has failed`)) };
+    const delivery = new PageDelivery({ runtime, journal: Journal.open(runtime, '/agent'), channels: [channel], onTold() {} });
+    const triesWithin = async (ms: number): Promise<number> => {
+      const before = tries;
+      await clock.advance(ms);
+      return tries - before;
+    };
+    const page = { key: 'n2-x/1', at: 1, incident: 'n2-x', subject: 'n2', text: 'it is down', outage: true } as const;
+    delivery.send(page);
+    await triesWithin(3_600_000);
+    expect(await triesWithin(20_000)).toBe(1);
+    delivery.send({ ...page, key: 'n2-x/resolved', resolved: true });
+    await triesWithin(1000);
+    expect(await triesWithin(3_600_000)).toBe(12);
   });
 
   it('waits as long as a service asks, and other channels do not', async () => {

@@ -103,6 +103,46 @@ describe('the outage of a database that comes back and takes no writes', () => {
   });
 });
 
+describe('the crash loop of a unit without a probe', () => {
+  const [UNPROBED, SERVING] = (['component.unprobed', 'component.serving'] as const).map((code) =>
+    db({ state: 'ok', reason: say(code) }),
+  );
+  function afterOneSlowStart() {
+    const agent = escalatedAgent();
+    expect(agent.during(5, DOWN, NEED)).toMatchObject([{ outage: true }]);
+    agent.note({
+      kind: 'incident',
+      incident: { ...RESOLVED, diagnosis: { verdict: 'crash-loop' } as never, approval: {} as never },
+    });
+    return agent;
+  }
+
+  it('is over only once a process has run for 30 s', () => {
+    const { during } = afterOneSlowStart();
+    expect([...during(20, UNPROBED!), ...during(15, DOWN), ...during(29, UNPROBED!)]).toEqual([]);
+    expect(during(5, UNPROBED!)).toMatchObject([{ resolved: true }]);
+  });
+
+  it('is not over while the process after its next crash is being verified, and at once when clients are served', () => {
+    const { during, note } = afterOneSlowStart();
+    const next = enter({ ...ESCALATED, id: 'n1-y' }, { kind: 'verifying', ...REPAIRED });
+    note({ kind: 'incident', incident: next });
+    expect(during(20, DEGRADED)).toEqual([]);
+    note({ kind: 'incident', incident: enter(next, { kind: 'resolved', ...REPAIRED }) });
+    expect(during(1, SERVING!)).toMatchObject([{ resolved: true }]);
+  });
+});
+
+it('corrects the page of a killed job once if its later runs fail by themselves', () => {
+  const rootCause = { ...DISK, name: 'signalled', confidence: 'likely' } as const;
+  const incident = { ...ESCALATED, rootCause };
+  const { during, note } = agentWith([{ kind: 'incident', incident }]);
+  const failed = db({ state: 'down', isBackground: true });
+  expect(during(60, { ...failed, rootCause }, { ...NEED, incident })).toMatchObject([{ rootCause: { name: 'signalled' } }]);
+  note({ kind: 'incident', incident: ESCALATED });
+  expect(during(600, failed, NEED)).toMatchObject([{ incident: 'n1-x', isCorrection: true }]);
+});
+
 describe('an incident that needs a person', () => {
   const APPROVAL: Need = {
     kind: 'approval',

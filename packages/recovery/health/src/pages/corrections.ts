@@ -142,7 +142,8 @@ interface Correction {
 function correctionsOf(review: Review, { page, lead }: OpenPage, present: Account): Correction[] {
   const { conditions, wall } = review.input;
   // While other instances serve, the condition's account may be that of another instance than the paged one.
-  if (!lead.outage && !failsWhileUp(lead)) return [];
+  const isFailedJob = lead.isBackground === true && lead.state === 'down';
+  if (!lead.outage && !failsWhileUp(lead) && !isFailedJob) return [];
   const corrections: Correction[] = [];
   // A guess about the error that a second page has told is not worth a third.
   const isRepeat =
@@ -150,7 +151,9 @@ function correctionsOf(review: Review, { page, lead }: OpenPage, present: Accoun
     present.rootCause?.confidence === 'likely' &&
     review.isUsed(`${page.incident}/likely-cause`) &&
     hasToldErrors(page, present, wall);
-  if (hasCauseChanged(page.rootCause, present.rootCause, conditions) && !isRepeat)
+  // A kill explains one run, and not why the later ones fail by themselves.
+  const failsAfterKill = isFailedJob && page.rootCause?.name === 'signalled' && present.rootCause?.name !== 'signalled';
+  if (failsAfterKill || (hasCauseChanged(page.rootCause, present.rootCause, conditions) && !isRepeat))
     corrections.push({ about: 'cause', turn: `corrected-${present.rootCause?.name ?? 'unknown'}` });
   const isToldByOther = review.memory.open.some(({ conditions: [id], isOutage }) => id === lead.id && !isOutage);
   if (page.outage && !lead.outage && page.code !== lead.code && !isToldByOther)

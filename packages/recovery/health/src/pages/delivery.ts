@@ -36,6 +36,8 @@ const RETRY_MS = {
   /** A human is not reached sooner by asking more often. */
   max: 5 * 60_000,
 };
+/** While an outage lasts, its page must follow the return of a channel at once. */
+const URGENT_RETRY_MS = { ...RETRY_MS, max: 20_000 };
 /** Prometheus repeats its alerts as often. */
 const REPEAT_EVERY_MS: Millis = 60_000;
 /** A shorter delay does not make the ages in a page wrong enough to matter. */
@@ -150,7 +152,18 @@ export class PageDelivery {
     this.#scheduleRepeat();
     this.#failures = failed ? this.#failures + 1 : 0;
     if (!failed || this.#ended) return;
-    this.#timer = runtime.clock.after(backOffMs(RETRY_MS, this.#failures - 1), () => this.begin());
+    this.#timer = runtime.clock.after(this.#retryMs(this.#failures - 1), () => this.begin());
+  }
+
+  #retryMs(earlierFailures: number): Millis {
+    const { pages, unresolvedPages } = this.#options.journal.memory;
+    const isUrgent = pages
+      .values()
+      .some(
+        ({ incident, outage, audiences }) =>
+          unresolvedPages.has(incident) && (outage || audiences?.at(-1)?.severity === 'critical'),
+      );
+    return backOffMs(isUrgent ? URGENT_RETRY_MS : RETRY_MS, earlierFailures);
   }
 
   /** The delivered pages of incidents and outages that are open and that nobody has acknowledged. */
@@ -190,7 +203,7 @@ export class PageDelivery {
   /** Sending resumes when the pause is over, unless the back-off is longer. */
   #pause(channel: PageChannel, forMs: Millis): void {
     if (forMs === 0 || this.#ended) return;
-    const outlastsBackOff = forMs >= backOffMs(RETRY_MS, this.#failures);
+    const outlastsBackOff = forMs >= this.#retryMs(this.#failures);
     const timer = this.#options.runtime.clock.after(forMs, () => {
       this.#paused.delete(channel);
       if (outlastsBackOff) this.begin();

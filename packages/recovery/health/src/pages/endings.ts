@@ -64,6 +64,8 @@ function isStillFailing(review: Review, page: Page): boolean {
   // An instance may be back before clients are served. Those that still fail get a page of their own if this one is a warning.
   const isCritical = page.outage === true || page.audiences?.at(-1)?.severity === 'critical';
   if (lead.outage === true || (isCritical && (isUrgent(lead) || lead.state === 'unknown'))) return true;
+  // It has failed again since the paged incident was resolved, and only its next process runs.
+  if (page.outage === true && isUnverified(review, lead)) return true;
   // A primary that has just been promoted may hang.
   const primary = lead.roles?.find(({ role }) => role === 'primary')?.subject;
   const isFailing = (report: SubjectReport): boolean => report.subject === primary && stateIn(report) === 'down';
@@ -135,6 +137,9 @@ function probationMs(review: Review, incident: string): Millis {
   const { outage, rootCause: cause, conditions: [id] = [] } = review.openPages.get(incident) ?? {};
   const lead = review.condition(id);
   if (!outage || !isProgram(lead)) return 0;
+  // Without a probe or a client, a process that is slow to fail passes its verification.
+  const hasLooped = review.input.incidents.get(incident)?.diagnosis?.verdict === 'crash-loop';
+  if (hasLooped && lead.code === 'component.unprobed') return UNEXPLAINED_MS;
   if (cause !== undefined && (isOutside(cause) || cause.name === 'signalled')) return 0;
   const onset = review.input.incidents.get(incident)?.moments.onset ?? review.input.stamp;
   const isOfOutage = (each: Incident): boolean => !isFinal(each) || each.phase.at >= onset;
