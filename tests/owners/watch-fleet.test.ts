@@ -1,4 +1,5 @@
 // The watch on two machines, which an operator installs over ssh from a third.
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { SOON } from './deployment.js';
 import { Machine } from './machine.js';
@@ -129,3 +130,16 @@ it.each([
   },
   300_000,
 );
+
+it('is taken off the hosts by the steps of the manual, which page nobody and stop no service', async () => {
+  const [steps] = /^for h in a b; .*\nfor h in a b; .*$/m.exec(
+    readFileSync(`${import.meta.dirname}/../../docs/watch.md`, 'utf8'),
+  )!;
+  const before = await headlines();
+  await desk.run(steps.replaceAll('in a b', 'in 10.0.0.1 10.0.0.2'));
+  for (const host of [a, b]) {
+    await host.run('systemctl is-active nginx');
+    expect(await host.run("pgrep -af '[/]opt/reknit' || true; find /etc /opt /var/lib -maxdepth 4 -name 'reknit*'")).toBe('');
+  }
+  expect(await headlines()).toEqual(before);
+}, 300_000);
