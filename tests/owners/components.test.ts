@@ -80,7 +80,7 @@ describe.concurrent.each(KINDS)('a %s', (kind) => {
   it('is not restarted by default', async () => {
     const name = `${kind}-unrepaired`;
     await watched.tell(name, 'FATAL');
-    await isTold(name, 'only observing');
+    await isTold(name, 'the default for units and containers.: only observing');
     expect(await watched.starts(name)).toBe(1);
   });
 

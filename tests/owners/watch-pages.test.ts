@@ -112,6 +112,13 @@ it('goes on watching after a boot at which its only program cannot start, and pa
   );
 });
 
+it('advises its unit for a watch that was ended by hand', async () => {
+  await machine.run('reknit down');
+  expect((await machine.try('reknit status')).stdout).toContain('start it with  systemctl restart reknit-watch.service');
+  await machine.try('systemctl restart reknit-watch.service');
+  expect(await conditionsOf(machine)).toHaveProperty('nginx');
+});
+
 it('ends the watch and removes its unit', async () => {
   expect(await machine.run('reknit watch --disable')).toContain('stopped and removed');
   await machine.run(`test ! -e ${UNIT}; systemctl is-active redis-server api; reknit watch --disable`);

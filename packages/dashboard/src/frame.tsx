@@ -10,7 +10,7 @@ import { recall, remember } from './settings.js';
 import type { Text } from './text/chinese.js';
 import { loadTranslations } from './text/coded.js';
 import { agentTime, clock } from './text/format.js';
-import { CONDITIONS } from './text/states.js';
+import { conditionLook } from './text/states.js';
 import { language, setLanguage, t } from './text/translate.js';
 import { approvalsOf, verdictOf } from './verdict.js';
 
@@ -86,7 +86,9 @@ function Navigation({ route }: { route: Route }): JSX.Element {
   useEffect(() => {
     bar.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
   }, [route.view, route.name]);
-  const components = overview.conditions.filter(({ kind }) => kind === 'component');
+  const components = overview.conditions
+    .filter(({ kind }) => kind === 'component')
+    .map((each) => ({ name: each.name, tone: conditionLook(each)[0] }));
   return (
     <nav ref={bar}>
       {link('overview', 'Overview')}
@@ -102,10 +104,10 @@ function Navigation({ route }: { route: Route }): JSX.Element {
         </>
       )}
       {components.length > 0 && <p>{t('Components')}</p>}
-      {components.map(({ name, state }) => (
+      {components.map(({ name, tone }) => (
         <a key={name} href={componentLink(name)} aria-current={route.name === name ? 'page' : undefined}>
-          <span class={`mark ${CONDITIONS[state][0]}`}>
-            <Icon name={CONDITIONS[state][0]} />
+          <span class={`mark ${tone}`}>
+            <Icon name={tone} />
           </span>
           {name}
         </a>

@@ -18,6 +18,10 @@ const endOf = ({ phase }: IncidentRow): number =>
   phase.kind === 'resolved' || phase.kind === 'expired' ? phase.at : Number.POSITIVE_INFINITY;
 const overlap = (one: IncidentRow, other: IncidentRow): boolean => one.onset <= endOf(other) && other.onset <= endOf(one);
 
+/** The page about a component has an incident beside that of its instance, as for all that is broken when a watch begins. */
+const tellSameFailure = (one: IncidentRow, other: IncidentRow): boolean =>
+  isOfCondition(one) !== isOfCondition(other) && one.rootCause !== undefined && one.rootCause.name === other.rootCause?.name;
+
 /** Returns the components from its own to the root. A caller that has found only its next link is followed through that one. */
 function pathOf(row: IncidentRow, all: readonly IncidentRow[]): readonly string[] {
   const { chain = [], blamed } = bestCauseOf(row) ?? {};
@@ -38,7 +42,9 @@ export function outagesOf(rows: readonly IncidentRow[]): readonly Outage[] {
   const rootOf = (row: IncidentRow): string | undefined => paths.get(row)?.at(-1);
   const distanceOf = (row: IncidentRow): number => (paths.get(row)?.length ?? 1) - 1;
   const areLinked = (one: IncidentRow, other: IncidentRow): boolean =>
-    rootOf(one) === rootOf(other) && distanceOf(one) + distanceOf(other) > 0 && overlap(one, other);
+    rootOf(one) === rootOf(other) &&
+    (distanceOf(one) + distanceOf(other) > 0 || tellSameFailure(one, other)) &&
+    overlap(one, other);
   const rankOf = (row: IncidentRow): number => 2 * distanceOf(row) + Number(isOfCondition(row));
   const left = new Set(rows);
   return rows.flatMap((row) => {

@@ -22,6 +22,11 @@ test('a reason is translated with its parts, and a quoted log line stays as it i
   expect(translated(down.text, down)).toBe('web-1 不可用：没有剩余的修复步骤；最后一行日志：Error: no {line}');
 });
 
+test('a duration gets its Chinese unit, but not inside a quoted line', () => {
+  const seen = say('fact.seen', { fact: say('incident.last-log-line', { line: 'waited 5 min' }), age: '2 min' });
+  expect(translated(seen.text, seen)).toBe('最后一行日志：waited 5 min，最后一次见于 2 分钟前');
+});
+
 test.each([
   ['no code', {}],
   ['an unknown code', { code: 'host.melted' }],

@@ -26,6 +26,12 @@ it('keeps apart an earlier outage, an order, and instances that no chain connect
   ).toHaveLength(5);
 });
 
+it('shows the incidents of a component and of its instance once if they have one cause', () => {
+  const [full, denied] = ['disk-full', 'permission-denied'].map((name) => ({ rootCause: { name } }));
+  const rows = [row('component/dump', full), row('dump-1', full), row('component/web', full), row('web-1', denied)];
+  expect(shown(...rows)).toEqual(['dump-1 component/dump', 'component/web', 'web-1']);
+});
+
 it('loses no incident of programs that blame each other', () => {
   expect(shown(row('a-1', blames('b')), row('b-1', blames('a'))).join(' ')).toBe('a-1 b-1');
 });

@@ -7,6 +7,7 @@ import { stateOf } from '@reknit/health';
 import { type AgentStatus, isStopping } from '@reknit/host/agent';
 import { isClosed, isFailover, isPlannedChange } from '@reknit/model';
 import {
+  commandToStartWatch,
   DATA_DEFAULT,
   type FoundCluster,
   hasCluster,
@@ -65,7 +66,7 @@ export function adviceOf({ cluster: { dataDir }, layout, members, agent, isHealt
       : 'No member could be asked, so the state of the store is unknown. Check the reason above, and the client URLs.';
   if (layout === undefined) return `${dataDir} is empty or missing: start a cluster with  reknit up`;
   if (isWatch(dataDir))
-    return `The watch ${isStopping(dataDir) ? 'has ended' : 'is not running'}: start it with  reknit watch -d`;
+    return `The watch ${isStopping(dataDir) ? 'has ended' : 'is not running'}: start it with  ${commandToStartWatch(dataDir)}`;
   if (!hasCluster(layout) && hasRunningPrograms(dataDir))
     return `Programs of ${dataDir} still run, unsupervised: adopt them with the same  reknit run  or  reknit up -f  command, or stop them with  reknit down`;
   if (!hasCluster(layout))

@@ -56,7 +56,14 @@ export { lastRefusal } from './deployment/last-refusal.js';
 export { readLastUp } from './deployment/last-up.js';
 export { NoDeployment, nearbyFile, nearbyFleetFolder } from './deployment/nearby-fleet.js';
 export { requireLinux } from './deployment/require-linux.js';
-export { isOnlyRootWatching, isWatch, runningWatch, watchDirectory, watchingDeployment } from './deployment/running-watch.js';
+export {
+  commandToStartWatch,
+  isOnlyRootWatching,
+  isWatch,
+  runningWatch,
+  watchDirectory,
+  watchingDeployment,
+} from './deployment/running-watch.js';
 export { configuredSecret, readAgentConfig } from './layout/agent-config.js';
 export { hostAddressesOf } from './layout/fleet-host.js';
 export { MAIN } from './layout/installation.js';

@@ -1,3 +1,4 @@
+export { WATCH_UNIT_PATH } from '../cluster/deployment/running-watch.js';
 export { type ChannelFlags, parseChannels } from './channel-flags.js';
 export { declarationText } from './declaration.js';
 export { isBroken, type Look, type LookedService, lookAtMachine } from './look.js';
@@ -10,4 +11,4 @@ export {
   type WatchSettings,
   withEdit,
 } from './watch-settings.js';
-export { enableWatchUnit, removeWatchUnit, requireUnitAccess, WATCH_UNIT_PATH } from './watch-unit.js';
+export { enableWatchUnit, removeWatchUnit, requireUnitAccess } from './watch-unit.js';

@@ -3,12 +3,10 @@ import { execFile } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { replaceNodeFile } from '@reknit/runtime/node';
+import { WATCH_UNIT, WATCH_UNIT_PATH } from '../cluster/deployment/running-watch.js';
 import { textOf } from '../common/files.js';
 import { invalidError, OperationError, reasonOf, systemReason } from '../common/operation-error.js';
 import { WATCH_UNIT_MARK, type WatchUnitOptions, watchEnvironmentPath, watchUnit } from '../machines/user-unit.js';
-
-const WATCH_UNIT = 'reknit-watch.service';
-export const WATCH_UNIT_PATH: string = `/etc/systemd/system/${WATCH_UNIT}`;
 
 /** A channel that was tested with these needs them after a boot too. The address of a proxy may hold a password. */
 const OUTBOUND_VARIABLES = /^((https?|no)_proxy|NODE_EXTRA_CA_CERTS)$/i;

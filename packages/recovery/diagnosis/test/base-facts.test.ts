@@ -116,6 +116,11 @@ test('a failed probe is told with the text of its page, and a change although no
   ]);
 });
 
+test('the only line of a health check is quoted once', () => {
+  const detail = 'curl: (7) Failed to connect';
+  expect(told({ probe: { outcome: 'bad', detail, tookMs: 5, body: detail } })).toEqual([`probe: it fails after 5 ms: ${detail}`]);
+});
+
 test.each([true, undefined])(
   'of the changes beside a regression only its own is linked, also if the probe is calm: %s',
   (isCalm) => {

@@ -220,7 +220,7 @@ test('a pause of the instance at the root is told, and its end is the step', () 
   expect(rowsOf('to fix', content)).toEqual(['let Reknit repair app-1 with  reknit resume app-1']);
   expect(rowsOf('to fix', { ...content, hosts: hostWithApp(paused, paused) }).join()).toMatch(/ reknit resume$/);
   expect(rowsOf('to fix', { ...content, rootCause: unmigrated }).join()).toMatch(
-    /migration.* ; then run {2}reknit resume app-1$/,
+    /migration.*[a-z]; then run {2}reknit resume app-1$/,
   );
   expect(rowsOf('Reknit', { ...content, hosts: hostWithApp({ ...paused, subject: 'mail-1' }) })).toEqual([]);
 });

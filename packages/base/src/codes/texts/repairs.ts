@@ -4,6 +4,7 @@ export const REPAIRS = {
   'restraint.all-paused': 'healing is paused by {by}{left}: only observing',
   'restraint.approval': 'mode passive: its plan waits for an approval, {command}',
   'restraint.as-declared': 'as declared',
+  'restraint.as-owned': 'the default for units and containers',
   'restraint.back-off': 'the next start comes in {duration} (back-off)',
   'restraint.by-fault-class': 'a fault of this class is only repaired after an approval',
   'restraint.callee-fails': 'the fault lies in {callee}, so this instance is left running',

@@ -4,6 +4,7 @@ export const REPAIRS = {
   'restraint.all-paused': '自愈已被 {by} 暂停{left}：只观察',
   'restraint.approval': '被动模式：修复计划等待批准, {command}',
   'restraint.as-declared': '按声明',
+  'restraint.as-owned': '单元和容器的默认模式',
   'restraint.back-off': '{duration} 后再次启动（退避）',
   'restraint.by-fault-class': '此类故障须经批准才会修复',
   'restraint.callee-fails': '故障出在 {callee}，因此本实例保持运行',

@@ -7,7 +7,7 @@ import { type AgentConnection, AgentError, type AgentStatus } from '@reknit/host
 import { asRunnable } from '@reknit/kinds';
 import { invalidError, OperationError, unreachableError } from '../../common/operation-error.js';
 import type { ClusterChoice } from '../deployment/find-cluster.js';
-import { isWatch } from '../deployment/running-watch.js';
+import { commandToStartWatch, isWatch } from '../deployment/running-watch.js';
 import { privateMemberIn } from '../layout/layout.js';
 import { agentAt, declaredAt, type Site, siteOf } from './site.js';
 
@@ -67,7 +67,8 @@ export function changeRestraints<Answer>(
 
 function nobodyToAsk(site: Site | undefined): OperationError {
   if (typeof site === 'object') return unreachableError(`host ${site.name} does not answer`, `see  reknit why host/${site.name}`);
-  if (site !== undefined && isWatch(site)) return unreachableError('the watch is not running', 'start it with  reknit watch -d');
+  if (site !== undefined && isWatch(site))
+    return unreachableError('the watch is not running', `start it with  ${commandToStartWatch(site)}`);
   const file = declaredAt(site)?.components?.length ? ' -f FILE' : '';
   return site === undefined
     ? unreachableError('no agent of this cluster is known here', 'run this where "reknit up" runs, or leave --endpoints out')

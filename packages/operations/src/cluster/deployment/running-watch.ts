@@ -1,5 +1,6 @@
 // Finds a `reknit watch` that runs. It is about the whole machine, so it belongs to no folder.
 
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { discovers } from '@reknit/config';
 import { orElse } from '../../common/files.js';
@@ -11,11 +12,18 @@ import { hasLivingAgent, readStarts, statePath } from './last-up.js';
 
 export const ROOT_WATCH_DIRECTORY = '/var/lib/reknit-watch';
 
+export const WATCH_UNIT = 'reknit-watch.service';
+export const WATCH_UNIT_PATH: string = `/etc/systemd/system/${WATCH_UNIT}`;
+
 export const watchDirectory = (): string =>
   process.geteuid?.() === 0 ? ROOT_WATCH_DIRECTORY : join(dirname(statePath()), 'watch');
 
 /** Whether `reknit watch` has started it, and not a file. */
 export const isWatch = (dataDir: string): boolean => orElse(() => readAgentConfig(dataDir)?.isOfWatch, undefined) === true;
+
+/** A watch that was started by hand beside its unit would run without systemd's supervision. */
+export const commandToStartWatch = (dataDir: string): string =>
+  dataDir === ROOT_WATCH_DIRECTORY && existsSync(WATCH_UNIT_PATH) ? `systemctl restart ${WATCH_UNIT}` : 'reknit watch -d';
 
 /** Returns the data directory of a running deployment whose file has `watch:`. */
 export const watchingDeployment = (): string | undefined =>

@@ -300,7 +300,9 @@ function lastingMode({ subject, incident, view }: WhyNotQuestion): SourcedMode &
 
 function observe(_action: Intent, question: WhyNotQuestion): readonly Reason[] {
   const { mode, source, next } = lastingMode(question);
-  return mode === 'observe' ? reasonIf('observe', say('restraint.observe', { source }), next) : [];
+  if (mode !== 'observe') return [];
+  const isDefault = question.view.policy.isOwned === true && source.code === 'restraint.as-declared';
+  return reasonIf('observe', say('restraint.observe', { source: isDefault ? say('restraint.as-owned') : source }), next);
 }
 
 /** A first start needs no approval, and the start within a step has that of its step. */

@@ -132,7 +132,7 @@ function probeIn(facts: CauseFacts): readonly Found[] {
       : [{ ...probe, ...say('fact.probe-passes', { took }), isCalm: true }];
   if (outcome === 'silent') return [{ ...probe, ...say('fact.probe-silent', { took }) }];
   const status = path === undefined ? undefined : /^[3-5]\d\d\b/.exec(detail)?.[0];
-  const quote = [...(status === undefined ? [detail] : []), ...(body ? [body] : [])];
+  const quote = [...(status === undefined ? [detail] : []), ...(body && body.trim() !== detail ? [body] : [])];
   const told =
     status === undefined ? say('fact.probe-fails', { took }) : say('fact.probe-status', { status: Number(status), took });
   return [{ ...probe, ...told, ...(quote.length > 0 && { quote }) }];

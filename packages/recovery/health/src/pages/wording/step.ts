@@ -29,6 +29,9 @@ function approvalOf({ at, next, incident }: Story): string | undefined {
   return next && `${incident && isFailover(incident) ? 'approve it' : 'read the plan and approve it'} with  ${next}`;
 }
 
+/** A command begins after two spaces. The space behind it keeps the semicolon from being copied with it. */
+const thenRun = (first: string, command: string): string => `${first}${first.includes('  ') ? ' ' : ''}; then run  ${command}`;
+
 /** Returns the steps that may be told, the best first. */
 function stepsOf(story: Story): readonly (string | undefined)[] {
   const { subject, next, rootCause, clauses } = story;
@@ -39,7 +42,7 @@ function stepsOf(story: Story): readonly (string | undefined)[] {
   // A program that was given up stays down although its cause is removed.
   const needsStart = rootCause?.change === undefined && next === `reknit restart ${subject}`;
   const thenStart = (first: string | undefined): string | undefined =>
-    needsStart && first !== undefined ? `${first} ; then run  ${next}` : undefined;
+    needsStart && first !== undefined ? thenRun(first, next) : undefined;
   return [
     decision?.text,
     stepOfMachine(story),
@@ -91,9 +94,7 @@ function endOfHold(story: Story, ofCause: string | undefined): string | undefine
   const { subject = '', command } = holdOf(story) ?? {};
   if (command === undefined) return undefined;
   const typed = typedAt(story, subject, command);
-  return mayRestartCure(story, subject)
-    ? `let Reknit repair ${subject} with  ${typed}`
-    : ofCause && `${ofCause} ; then run  ${typed}`;
+  return mayRestartCure(story, subject) ? `let Reknit repair ${subject} with  ${typed}` : ofCause && thenRun(ofCause, typed);
 }
 
 /** The plan that offers it may be made after the page. An order to restart needs no plan, and has the same effect. */
