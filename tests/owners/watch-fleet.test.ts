@@ -139,7 +139,8 @@ it('is taken off the hosts by the steps of the manual, which page nobody and sto
   await desk.run(steps.replaceAll('in a b', 'in 10.0.0.1 10.0.0.2'));
   for (const host of [a, b]) {
     await host.run('systemctl is-active nginx');
-    expect(await host.run("pgrep -af '[/]opt/reknit' || true; find /etc /opt /var/lib -maxdepth 4 -name 'reknit*'")).toBe('');
+    const files = "find /etc /opt /usr/local/bin /var/lib -maxdepth 4 -path /opt/checkout -prune -o -name 'reknit*' -print";
+    expect(await host.run(`pgrep -af '[/]var/lib/reknit' || true; ${files}`)).toBe('');
   }
   expect(await headlines()).toEqual(before);
 }, 300_000);
