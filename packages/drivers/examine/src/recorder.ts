@@ -371,7 +371,10 @@ export class Recorder {
       subject,
       at,
       // The memory of a database is its data and its cache.
-      memory: { growths: isDatabase ? [] : this.#trends.memory.growths, limit: limits?.memoryBytes ?? HOST_MEMORY_BYTES },
+      memory: {
+        growths: isDatabase || this.habits.kind === 'database' ? [] : this.#trends.memory.growths,
+        limit: limits?.memoryBytes ?? HOST_MEMORY_BYTES,
+      },
       descriptors: { growths: this.#trends.descriptors.growths, limit: this.habits.descriptorLimit },
       surges,
       stalled,
