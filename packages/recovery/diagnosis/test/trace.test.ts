@@ -44,9 +44,11 @@ const failing = (leads: Lead[], cause?: RootCause, signs: Partial<Signs> = {}): 
   signs: { state: 'failing', clues: [], isWaiting: false, ...signs },
 });
 
+const ROLES: Record<string, Partial<Place>> = { migrate: { job: 'failed' }, postgresql: { holdsData: true } };
+
 async function trace(fleet: Record<string, Testimony>, users: Lead[] = []) {
   const asked: string[] = [];
-  const places = Object.keys(fleet).map((name) => placeOf(name, name === 'migrate' ? { job: 'failed' } : {}));
+  const places = Object.keys(fleet).map((name) => placeOf(name, ROLES[name]));
   const ask = async ({ subject }: Place) => {
     asked.push(subject);
     return fleet[subject]!;
@@ -58,6 +60,25 @@ async function trace(fleet: Record<string, Testimony>, users: Lead[] = []) {
   });
   return { asked, cause, unrelated, chain: cause?.chain?.map(({ subject }) => subject) };
 }
+
+test('a chain does not lead from a database on to another client that suffers from it', async () => {
+  const full: RootCause = {
+    name: 'database-connections',
+    ...explanationOf({
+      summary: say('cause.database-connections.reported', { service: 'postgresql' }),
+      nextStep: say('fix.database-connections'),
+    }),
+    ...{ confidence: 'likely', location: 'dependency', restartCures: false, evidence: [] },
+    blamed: { kind: 'component', name: 'postgresql' },
+  };
+  const signs = { clues: ['database-connections'] };
+  const { chain } = await trace({
+    report: failing([calls('postgresql', 'named')], undefined, signs),
+    postgresql: failing([calls('shop', 'named')], undefined, signs),
+    shop: failing([calls('postgresql', 'named')], full, signs),
+  });
+  expect(chain).toEqual(['report', 'postgresql']);
+});
 
 test('a circle of calls asks each instance once', async () => {
   const { asked, chain } = await trace({

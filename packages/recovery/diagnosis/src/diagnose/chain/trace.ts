@@ -243,6 +243,7 @@ class Trace {
     const repeated = paths.every(({ teller }) => teller === callee) ? repeatedAlong(trail, callee) : undefined;
     if (repeated !== undefined && paths.every(({ cause }) => endsThere(cause))) return [repeated];
     return paths.flatMap((path) => {
+      if (isVictimOf(caller, path)) return [];
       const strength = strengthOf(link, path.cause, this.#agoMs);
       return strength === undefined ? [] : inBestWords({ ...path, isFirm: path.isFirm && strength === 'firm' }, link);
     });
@@ -298,6 +299,10 @@ class Trace {
     return consumerOf(root, cause, heard);
   }
 }
+
+/** A program that blames a database is not the cause of that database's failure, even if the database seems to call it. */
+const isVictimOf = ({ place }: Witness, { cause: { blamed } }: Path): boolean =>
+  place.holdsData === true && blamed?.kind === 'component' && blamed.name === place.component;
 
 /** False if the callee only passes on the failure of something behind it. */
 const endsThere = ({ name, code }: RootCause): boolean =>
