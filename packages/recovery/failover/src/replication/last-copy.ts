@@ -4,8 +4,8 @@ import type { Millis } from '@reknit/base';
 import type { RoleReport } from './contract.js';
 import type { Step } from './step.js';
 
-/** An instance that answers is observed more often than this. */
-const SILENT_AFTER_MS: Millis = 700;
+/** An instance that answers is observed more often than this: at the first wake after 500 ms, which may be 250 ms later. */
+const SILENT_AFTER_MS: Millis = 1000;
 
 export function isLastCopy(step: Step): boolean {
   const { observation: own, at = step.now, process } = step.self.observed ?? {};
