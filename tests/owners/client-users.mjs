@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { get } from 'node:http';
 import { connect } from 'node:net';
 
+const BUSY_PORT = 3006;
 const CALM_PORT = 3007;
 const REDIS_PORT = 6379;
 
@@ -20,6 +21,10 @@ for (let count = 0; count < 4; count++) {
   send(REDIS_PORT, 'BLPOP jobs 0\r\n');
 }
 const redis = connect(REDIS_PORT, '127.0.0.1').on('error', ignore).resume();
+
+// The clients of the busy server wait for their turn, so it always has a queue, and serves each of them.
+const queueUp = () => ask({ host: '127.0.0.1', port: BUSY_PORT }, '/', 60_000).on('close', () => setTimeout(queueUp, 1000));
+for (let count = 0; count < 3; count++) queueUp();
 
 setInterval(() => {
   for (const each of process.argv.slice(2))

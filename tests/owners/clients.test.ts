@@ -24,7 +24,7 @@ const CAUSES = {
   box: 'deadlock',
 };
 const BROKEN = Object.keys(CAUSES).sort();
-const USERS = `systemd-run -q --unit users node ${HERE}/client-users.mjs 3001 3002 3003 3004 /run/app.sock 3006 3009 3010`;
+const USERS = `systemd-run -q --unit users node ${HERE}/client-users.mjs 3001 3002 3003 3004 /run/app.sock 3009 3010`;
 const RECEIVER = `http.createServer(async (request, response) => {
   fs.appendFileSync('/srv/pages', JSON.stringify(JSON.parse(Buffer.concat(await request.toArray()))) + '\\n');
   response.end();
