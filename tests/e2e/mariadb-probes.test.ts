@@ -48,7 +48,7 @@ describe.runIf(process.geteuid?.() === 0 && existsSync(SERVER))('a real MariaDB'
     ['tcp', { outcome: 'good' }],
     ['http', { outcome: 'bad', code: 'probe.speaks-mysql' }],
     ['grpc', { outcome: 'bad', code: 'probe.speaks-mysql' }],
-    ['login', { outcome: 'good', code: 'login.denied' }],
+    ['login', { outcome: 'good', code: 'login.no-password' }],
     ['login with TLS', { outcome: 'good', code: 'login.incompatible' }],
     ['login of PostgreSQL', { outcome: 'good', code: 'login.incompatible' }],
     ['login of Redis', { outcome: 'good', code: 'login.incompatible' }],

@@ -18,7 +18,7 @@ const WAYS = {
   'login with TLS': () => logIn({ tls: { serverName: 'other.test' } }),
   'login of PostgreSQL': () => logIn({ server: 'postgres' }),
   'login of Redis': () => logIn({ server: 'redis' }),
-  examiner: () => collectPeers([expired], { seen: [address], declared: [], probed: [], outgoing: [], usual: [] }),
+  examiner: () => collectPeers([expired], { seen: [address], declared: [], probed: [], secure: [], outgoing: [], usual: [] }),
   bare: () =>
     new Promise((resolve) =>
       connect(Number(port), host)
