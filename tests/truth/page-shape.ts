@@ -5,7 +5,7 @@ import type { Violation } from './timeline.js';
 import type { History } from './world.js';
 
 const ROW =
-  /^(?:since {4}|ended {4}|cause {4}|status {3}|chain {4}|log {6}|probe {4}|waiting {2}|system {3}|change {3}|Reknit {3}|plan {5}|at risk {2}|to fix {3}|choices {2}|more {5})\S/;
+  /^(?:since {4}|ended {4}|cause {4}|status {3}|chain {4}|log {6}|differs {2}|probe {4}|waiting {2}|system {3}|change {3}|Reknit {3}|plan {5}|at risk {2}|to fix {3}|choices {2}|more {5})\S/;
 const INCIDENT_ID = /-[a-z\d]{8}-[a-f\d]{8}\b/;
 const STOCK_PAGE = /nginx\/\d|The server encountered an internal error|No server is available|(\d{3} [A-Z][\w -]+) \1/;
 /** A shorter clause, such as a state, may well be true of two things. */
