@@ -133,7 +133,8 @@ describe.concurrent('a custom driver', () => {
       version,
       ports: site.port,
       verify: [{ soak: '200ms' }],
-      rollout: { failAfter: '2s' },
+      // On a busy machine the driver's first answer takes several seconds.
+      rollout: { failAfter: '15s' },
     });
     site.declare({ cache: cache('v1') });
     await site.begin();

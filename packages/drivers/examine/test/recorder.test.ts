@@ -70,3 +70,29 @@ test.each([
   const redact = (text: string): string => text.replace('hunter2', '*');
   expect(logs.ends(redact).flatMap((end) => end.lines)).toEqual(lines.map(redact));
 });
+
+test('growing memory is a notice for a program, but not for a database', async () => {
+  let now = 0;
+  const [memory, limits] = [[], { memoryBytes: 2 * process.memoryUsage.rss() + 400e6 }];
+  const living = {
+    ...view,
+    managed: { component: { ...managed.component, command: ['app'] }, instance: { ...managed.instance, limits } },
+    pids: () => [process.pid],
+    secrets: () => [],
+  };
+  const recorders = [undefined, 'database'].map((kind) => {
+    const recorder = new Recorder(living, {} as never, () => now);
+    Object.defineProperty(recorder.habits, 'kind', { value: kind });
+    recorder.run.startedAt = -200_000;
+    return recorder;
+  });
+  for (; memory.length < 8; now += 5000) {
+    memory.push(Buffer.alloc(40e6, 1));
+    for (const recorder of recorders) {
+      // This keeps it from surveying the test's own process.
+      recorder.noteUnserved();
+      await recorder.sample(living);
+    }
+  }
+  expect(recorders.map(({ notices }) => notices.length)).toEqual([1, 0]);
+});
