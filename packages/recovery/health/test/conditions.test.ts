@@ -259,6 +259,16 @@ it('the local verdict leaves out other hosts and their instances, but not the st
   expect([local(SERVED), local(REFUSED)]).toEqual(['healthy', 'degraded']);
 });
 
+it("a host alone is healthy with its instance of a fleet's database, once that has reported a role", () => {
+  const instance = { ...web(1, 'serving'), isDatabase: true };
+  const local = (replicas) =>
+    healthOf(
+      deriveConditions(localEvidence({ now: NOW, hosts: [host('a', { store: SERVED, subjects: [instance], replicas })] })),
+    );
+  expect(local([{ name: 'a', subject: instance.subject, component: instance.component }])).toBe('healthy');
+  expect(local(undefined)).not.toBe('healthy');
+});
+
 it('nothing is healthy without fresh evidence for every host, instance and the store', async () => {
   const ages = fc.constantFrom(0, 0, 0, 0, 1000, FRESH_MS + 1, undefined);
   const activity = fc.constantFrom('serving', 'serving', 'serving', 'elsewhere', 'elsewhere', ...ACTIVITIES);

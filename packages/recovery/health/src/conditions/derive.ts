@@ -49,9 +49,12 @@ export function localEvidence(evidence: HealthEvidence): HealthEvidence {
     .map(({ report, ...host }) => {
       if (report === undefined) return host;
       // An instance that the controller may not move from a lost host runs nowhere, which concerns every host that could run it.
-      const subjects = report.subjects.filter((each) => !isElsewhere(each) || each.problem?.next !== undefined);
-      // The primary of a database may be on another host.
+      const here = report.subjects.filter((each) => !isElsewhere(each) || each.problem?.next !== undefined);
+      // The primary of a fleet's database may be on another host, so its instance is judged like a program.
       const replicas = report.replicas?.filter(({ name, subject }) => name === subject);
+      const isOfFleet = (one: string): boolean =>
+        report.replicas?.some(({ name, subject }) => subject === one && name !== subject) === true;
+      const subjects = here.map((each) => (isOfFleet(each.subject) ? { ...each, isDatabase: false } : each));
       const schedules = report.schedules?.filter(({ isOwnRecord }) => isOwnRecord);
       return {
         ...host,
